@@ -69,21 +69,12 @@ const directory = mkdtempSync(path.join(tmpdir(), 'chronik-append-'))
 const config = Object.fromEntries(options.config.map((pair) => pair.split('=')))
 prepareThreads()
 const execArgv = ['--max-semi-space-size=8', ...process.execArgv]
-const children = idsByProcess.map(() =>
-  fork(path.join(import.meta.dirname, 'append/nodes.ts'), { execArgv }),
-)
+const children = idsByProcess.map(() => fork(path.join(import.meta.dirname, 'append/nodes.ts'), { execArgv }))
 const askAll = (command: (index: number) => Command): Promise<Counts[]> =>
   Promise.all(children.map((child, index) => ask(child, command(index))))
 
 try {
-  await askAll((i) => ({
-    kind: 'start',
-    ids: idsByProcess[i]!,
-    nodes,
-    firstPort,
-    directory,
-    config,
-  }))
+  await askAll((i) => ({ kind: 'start', ids: idsByProcess[i]!, nodes, firstPort, directory, config }))
   const load = await KeyedLoad.open({
     port: firstPort,
     nodes,

@@ -57,9 +57,7 @@ class GoodConnection {
     const records = buildBatch([{ key: null, value: randomBytes(100), timestampMs: Date.now() }])
     const topicData = [{ name: 'connections', partitionData: [{ index: partition, records }] }]
     const body = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }
-    this.request = Buffer.concat(
-      encodeRequest(produce, version, { correlationId: 1, clientId: 'good' }, body),
-    )
+    this.request = Buffer.concat(encodeRequest(produce, version, { correlationId: 1, clientId: 'good' }, body))
     this.socket = connect({ port, host: '127.0.0.1', noDelay: true })
     this.socket.on('connect', () => this.later(Math.random()))
     this.socket.on('data', (chunk) => {
@@ -83,8 +81,7 @@ class GoodConnection {
 
   private receive(frame: Uint8Array): void {
     this.latenciesMs.push(performance.now() - this.sentMs)
-    const errorCode = decodeResponse(produce, version, frame).body.responses[0]
-      ?.partitionResponses[0]?.errorCode
+    const errorCode = decodeResponse(produce, version, frame).body.responses[0]?.partitionResponses[0]?.errorCode
     if (errorCode !== 0) this.failure ??= `error ${errorCode}`
     this.later(0.5 + Math.random())
   }
@@ -111,10 +108,7 @@ function halfFrame(announced: number): Misdeed {
 
 // Made once: random bytes by the megabyte take long.
 const garbage = randomBytes(4096)
-const megabyteOfHundred = Buffer.concat([
-  Buffer.from([0x05, 0xf5, 0xe1, 0x00]),
-  randomBytes(1_000_000),
-])
+const megabyteOfHundred = Buffer.concat([Buffer.from([0x05, 0xf5, 0xe1, 0x00]), randomBytes(1_000_000)])
 const megabyteOfHugeProduce = Buffer.from(megabyteOfHundred)
 megabyteOfHugeProduce.writeInt16BE(0, 4)
 megabyteOfHugeProduce.writeInt16BE(version, 6)
@@ -147,12 +141,10 @@ class BadConnection {
 
   constructor(index: number) {
     this.misdeed =
-      misdeeds[options.misdeed === undefined ? index % misdeeds.length : Number(options.misdeed)] ??
-      (() => {})
+      misdeeds[options.misdeed === undefined ? index % misdeeds.length : Number(options.misdeed)] ?? (() => {})
     this.open()
     setInterval(() => {
-      if (this.socket?.writable === true && this.socket.writableLength === 0)
-        this.misdeed(this.socket)
+      if (this.socket?.writable === true && this.socket.writableLength === 0) this.misdeed(this.socket)
     }, 200)
   }
 
@@ -180,9 +172,7 @@ async function phase(withBad: boolean, pid: number): Promise<Phase> {
     good.push(new GoodConnection(i % partitions))
     if (i % 50 === 0) await sleep(20)
   }
-  const bad = withBad
-    ? new Worker(import.meta.filename, { argv: process.argv.slice(2) })
-    : undefined
+  const bad = withBad ? new Worker(import.meta.filename, { argv: process.argv.slice(2) }) : undefined
   await sleep(3_000)
   for (const connection of good) connection.latenciesMs.length = 0
   let resident = 0
@@ -196,28 +186,18 @@ async function phase(withBad: boolean, pid: number): Promise<Phase> {
   await bad?.terminate()
   await sleep(1_000)
   const at = (share: number): number => all[Math.floor(all.length * share)] ?? 0
-  return {
-    p50Ms: at(0.5),
-    p99Ms: at(0.99),
-    requests: all.length,
-    residentMegabytes: resident,
-    failures,
-  }
+  return { p50Ms: at(0.5), p99Ms: at(0.99), requests: all.length, residentMegabytes: resident, failures }
 }
 
 async function main(): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-connections-'))
   const home = { directory, port }
-  const server =
-    options.server === 'kafka' ? new KafkaServer(home, kafkaLibraries) : new ChronikServer(home)
+  const server = options.server === 'kafka' ? new KafkaServer(home, kafkaLibraries) : new ChronikServer(home)
   await server.start()
   const { Kafka, logLevel } = kafkajs
   const admin = new Kafka({ brokers: [server.bootstrap], logLevel: logLevel.NOTHING }).admin()
   await admin.connect()
-  await admin.createTopics({
-    topics: [{ topic: 'connections', numPartitions: partitions }],
-    waitForLeaders: false,
-  })
+  await admin.createTopics({ topics: [{ topic: 'connections', numPartitions: partitions }], waitForLeaders: false })
   await waitFor('the topic', 10_000, async () =>
     (await admin.listTopics()).includes('connections') ? true : undefined,
   )
@@ -225,10 +205,7 @@ async function main(): Promise<void> {
   console.log(`${machineLine()}; ${goodCount} good connections, ${options.rate} request/s each`)
   const calm: Phase[] = []
   const attacked: Phase[] = []
-  const show = (
-    name: string,
-    { p50Ms, p99Ms, requests, residentMegabytes, failures }: Phase,
-  ): void => {
+  const show = (name: string, { p50Ms, p99Ms, requests, residentMegabytes, failures }: Phase): void => {
     const tail = failures.length > 0 ? `, ${failures.length} FAILED: ${failures[0]}` : ''
     console.log(
       `${name} p50 ${p50Ms.toFixed(2)} ms, p99 ${p99Ms.toFixed(2)} ms, ${requests} requests, ${residentMegabytes.toFixed(0)} MB${tail}`,
@@ -243,8 +220,7 @@ async function main(): Promise<void> {
   }
   const median = (phases: readonly Phase[]): number =>
     phases.map(({ p99Ms }) => p99Ms).sort((a, b) => a - b)[Math.floor(phases.length / 2)] ?? 0
-  const growth =
-    Math.max(...attacked.map((p) => p.residentMegabytes)) - (calm[0]?.residentMegabytes ?? 0)
+  const growth = Math.max(...attacked.map((p) => p.residentMegabytes)) - (calm[0]?.residentMegabytes ?? 0)
   console.log(
     `p99 of the good ones: ${median(calm).toFixed(2)} ms alone, ${median(attacked).toFixed(2)} ms beside the bad ones ` +
       `(${(median(attacked) / median(calm)).toFixed(2)} times, bar 2); memory grew by ${growth.toFixed(0)} MB (bar 150 MB)`,

@@ -107,8 +107,7 @@ async function main(): Promise<void> {
     console.log(`${machineLine()}; ${options.topics} topics × ${options.partitions} partitions`)
     for (const view of views) {
       const times: number[] = []
-      for (let i = 0; i < Number(options.rounds); i++)
-        times.push(await timeToUse(browser, http, view))
+      for (let i = 0; i < Number(options.rounds); i++) times.push(await timeToUse(browser, http, view))
       const sorted = times.toSorted((a, b) => a - b).map(Math.round)
       const median = sorted[Math.floor(sorted.length / 2)]
       console.log(`${view.name}: can be used after ${median} ms (${sorted[0]} to ${sorted.at(-1)})`)

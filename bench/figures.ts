@@ -12,25 +12,10 @@ const ms = (title: string): FigureKind => ({ title, unit: 'ms', better: 'less', 
 export const figureKinds = {
   megabytesPerSecond: { title: 'produce throughput', unit: 'MB/s', better: 'more', digits: 1 },
   recordsPerSecond: { title: 'produce throughput', unit: 'records/s', better: 'more', digits: 0 },
-  diskPercent: {
-    title: 'produce throughput relative to the raw disk',
-    unit: '%',
-    better: 'more',
-    digits: 0,
-  },
+  diskPercent: { title: 'produce throughput relative to the raw disk', unit: '%', better: 'more', digits: 0 },
   readMegabytesPerSecond: { title: 'consume throughput', unit: 'MB/s', better: 'more', digits: 1 },
-  deliveredPerSecond: {
-    title: 'delivery throughput',
-    unit: 'records/s',
-    better: 'more',
-    digits: 0,
-  },
-  givenUp: {
-    title: 'abandoned (if any, the latencies are lower bounds)',
-    unit: 'records',
-    better: 'less',
-    digits: 0,
-  },
+  deliveredPerSecond: { title: 'delivery throughput', unit: 'records/s', better: 'more', digits: 0 },
+  givenUp: { title: 'abandoned (if any, the latencies are lower bounds)', unit: 'records', better: 'less', digits: 0 },
   meanMs: { title: 'mean latency', unit: 'ms', better: 'less', digits: 2 },
   p50Ms: ms('p50 latency'),
   p99Ms: ms('p99 latency'),
@@ -63,25 +48,10 @@ export const figureKinds = {
   },
   idleCpuPercent: { title: 'idle CPU', unit: '% of a core', better: 'less', digits: 1 },
   idleMegabytes: { title: 'idle resident memory', unit: 'MB', better: 'less', digits: 0 },
-  addedMegabytes: {
-    title: 'added resident memory per broker',
-    unit: 'MB',
-    better: 'less',
-    digits: 0,
-  },
-  peakMegabytes: {
-    title: 'peak resident memory of all brokers',
-    unit: 'MB',
-    better: 'less',
-    digits: 0,
-  },
+  addedMegabytes: { title: 'added resident memory per broker', unit: 'MB', better: 'less', digits: 0 },
+  peakMegabytes: { title: 'peak resident memory of all brokers', unit: 'MB', better: 'less', digits: 0 },
   serverCpuSeconds: { title: 'CPU time of all brokers', unit: 's', better: 'less', digits: 1 },
-  serverCpuUsPerRecord: {
-    title: 'broker CPU time',
-    unit: 'µs/record',
-    better: 'less',
-    digits: 2,
-  },
+  serverCpuUsPerRecord: { title: 'broker CPU time', unit: 'µs/record', better: 'less', digits: 2 },
 } satisfies Record<string, FigureKind>
 
 export type FigureName = keyof typeof figureKinds

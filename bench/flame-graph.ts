@@ -127,10 +127,7 @@ interface Place {
 function box({ name, room }: Frame, { x, width, depth, share }: Place): string {
   const y = TOP + depth * ROW
   const text = name.slice(0, Math.floor((width - 4) / CHARACTER_WIDTH))
-  const label =
-    width < TEXT_WIDTH_MIN
-      ? ''
-      : `<text x="${(x + 2).toFixed(1)}" y="${y + 12}">${escaped(text)}</text>`
+  const label = width < TEXT_WIDTH_MIN ? '' : `<text x="${(x + 2).toFixed(1)}" y="${y + 12}">${escaped(text)}</text>`
   const about = `<title>${escaped(name)} (${room}), ${(share * 100).toFixed(1)} %</title>`
   return (
     `<g>${about}<rect x="${x.toFixed(1)}" y="${y}" width="${(width - 0.5).toFixed(1)}" height="${ROW - 1}" ` +
@@ -159,8 +156,5 @@ if (import.meta.main) {
     console.error('usage: node bench/flame-graph.ts PROFILE.cpuprofile OUT.svg [title] [seconds]')
     process.exit(2)
   }
-  writeFileSync(
-    out,
-    flameGraph(JSON.parse(readFileSync(profile, 'utf8')) as CpuProfile, title, Number(leaveOut)),
-  )
+  writeFileSync(out, flameGraph(JSON.parse(readFileSync(profile, 'utf8')) as CpuProfile, title, Number(leaveOut)))
 }

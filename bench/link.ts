@@ -22,10 +22,7 @@ import type { SystemName } from './systems/systems.ts'
 
 const { values: given, positionals } = commandLine(import.meta.filename, {
   allowPositionals: true,
-  options: {
-    megabytes: { type: 'string', default: '2000' },
-    seconds: { type: 'string', default: '20' },
-  },
+  options: { megabytes: { type: 'string', default: '2000' }, seconds: { type: 'string', default: '20' } },
 })
 
 const CHRONIK = path.resolve(import.meta.dirname, '../bin/chronik')
@@ -70,11 +67,7 @@ function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<num
     waitFor(`${atLeast} records in ${topic}`, TIMEOUT_MS, async () => {
       const found = (await listTopics(cluster)).find(({ name }) => name === topic)
       if (found === undefined) return undefined
-      const asked = found.partitions.map((_, partition) => ({
-        topic,
-        partition,
-        at: 'end' as const,
-      }))
+      const asked = found.partitions.map((_, partition) => ({ topic, partition, at: 'end' as const }))
       const records = (await findOffsets(cluster, asked)).reduce((sum, end) => sum + end.offset, 0)
       return records >= atLeast ? records : undefined
     }),
@@ -94,10 +87,7 @@ async function backlog(source: Stage): Promise<void> {
       const [child, copy] =
         copier === 'chronik link'
           ? [startLink(linkFlags(source, destination, topic)), topic]
-          : [
-              (await startMirrorMaker(directory, source.bootstrap, destination.bootstrap)).child,
-              `old.${topic}`,
-            ]
+          : [(await startMirrorMaker(directory, source.bootstrap, destination.bootstrap)).child, `old.${topic}`]
       const first = await untilRecords(destination, copy, 1)
       const startedMs = performance.now()
       await untilRecords(destination, copy, records)
@@ -132,10 +122,7 @@ function lag(source: Stage): Promise<void> {
   const what = { topic: 'steady', partitions: 100, recordBytes: RECORD_BYTES, rate: 10_000 }
   return whileLinked(source, what, async (destination) => {
     // librdkafka sends one request per partition, and the broker can't keep up with batches of one record.
-    const settings = [
-      'producer.linger.ms=100',
-      `consumer.bootstrap.servers=${destination.bootstrap}`,
-    ]
+    const settings = ['producer.linger.ms=100', `consumer.bootstrap.servers=${destination.bootstrap}`]
     const times = { warmupSeconds: 8, seconds: Number(given.seconds) }
     const { endToEnd, acknowledgement } = await drive({
       ...what,
@@ -152,20 +139,12 @@ function lag(source: Stage): Promise<void> {
 }
 
 function promotion(source: Stage): Promise<void> {
-  const what = {
-    topic: 'wide',
-    partitions: 1000,
-    recordBytes: RECORD_BYTES,
-    rate: 1000,
-    warmupSeconds: 0,
-  }
+  const what = { topic: 'wide', partitions: 1000, recordBytes: RECORD_BYTES, rate: 1000, warmupSeconds: 0 }
   return whileLinked(source, what, async (destination) => {
     const settings = ['producer.enable.idempotence=true']
     await drive({ ...what, bootstrap: source.bootstrap, seconds: 5, settings })
     const flags = linkFlags(source, destination, what.topic)
-    const { ms } = await runOk(CHRONIK, ['link', 'promote', '--yes', ...flags], {
-      timeoutMs: TIMEOUT_MS,
-    })
+    const { ms } = await runOk(CHRONIK, ['link', 'promote', '--yes', ...flags], { timeoutMs: TIMEOUT_MS })
     // Fails unless every partition takes a record.
     await drive({ ...what, bootstrap: destination.bootstrap, seconds: 1, settings })
     console.log(`promotion of 1,000 partitions: ${ms} ms from the producer's end`)

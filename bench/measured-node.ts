@@ -80,10 +80,7 @@ export class MeasuredNode {
   }
 }
 
-export async function withCluster(
-  kafkaPort: number,
-  use: (cluster: Cluster) => Promise<unknown>,
-): Promise<void> {
+export async function withCluster(kafkaPort: number, use: (cluster: Cluster) => Promise<unknown>): Promise<void> {
   const bootstrap = [{ host: '127.0.0.1', port: kafkaPort }]
   const cluster = new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: 60_000 })
   try {

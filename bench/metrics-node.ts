@@ -116,8 +116,7 @@ function spentBy({ nodes, samples = [], timeDeltas = [] }: Profiler.Profile): Ma
   const spent = new Map<string, number>()
   samples.forEach((id, i) => {
     const caller = callerOf.get(id)
-    if (caller !== undefined)
-      spent.set(caller, (spent.get(caller) ?? 0) + (timeDeltas[i] ?? 0) / 1000)
+    if (caller !== undefined) spent.set(caller, (spent.get(caller) ?? 0) + (timeDeltas[i] ?? 0) / 1000)
   })
   return spent
 }

@@ -65,9 +65,7 @@ async function cost(): Promise<void> {
   const node = await MeasuredNode.start({ kafkaPort, directory: options.directory })
   const watched = beWatched()
   try {
-    await withCluster(kafkaPort, (cluster) =>
-      createTopic(cluster, { name: 'bench', partitions: PARTITIONS }),
-    )
+    await withCluster(kafkaPort, (cluster) => createTopic(cluster, { name: 'bench', partitions: PARTITIONS }))
     // A node is watched for months: what the first requests and pages cost, whose code is cold, does not count.
     await produce(Number(options.warmup))
     for (let i = 0; i < 20; i++) await (await fetch(`${http}/metrics`)).text()
@@ -107,18 +105,8 @@ async function scrape(): Promise<void> {
     await withCluster(kafkaPort, async (cluster) => {
       await createTopic(cluster, { name: 'many', partitions })
       // A group that reads them all has a line for each, too.
-      const offsets = Array.from({ length: partitions }, (_, partition) => ({
-        topic: 'many',
-        partition,
-        offset: 0,
-      }))
-      await commitOffsets(
-        new Coordinator(cluster, 'readers'),
-        'readers',
-        offsets,
-        NO_MEMBER,
-        60_000,
-      )
+      const offsets = Array.from({ length: partitions }, (_, partition) => ({ topic: 'many', partition, offset: 0 }))
+      await commitOffsets(new Coordinator(cluster, 'readers'), 'readers', offsets, NO_MEMBER, 60_000)
     })
     await sleep(5_000)
     const quiet = await node.turns(() => sleep(10_000))

@@ -11,11 +11,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { alterConfig } from '../src/client/admin-configs.ts'
-import {
-  listReassignments,
-  type PartitionTarget,
-  reassignPartitions,
-} from '../src/client/admin-reassignments.ts'
+import { listReassignments, type PartitionTarget, reassignPartitions } from '../src/client/admin-reassignments.ts'
 import { createTopic, describeTopics } from '../src/client/admin-topics.ts'
 import type { Cluster } from '../src/client/cluster.ts'
 import { provide } from '../test/compat/install.ts'
@@ -53,10 +49,7 @@ const AFTERMATH_MS = 1_000
 const seconds = Number(given.seconds)
 const directory = mkdtempSync(path.join(given.directory, 'chronik-bench-'))
 
-async function onStage(
-  system: SystemName,
-  use: (stage: Stage, cluster: Cluster) => Promise<void>,
-): Promise<void> {
+async function onStage(system: SystemName, use: (stage: Stage, cluster: Cluster) => Promise<void>): Promise<void> {
   const stage = new Stage({
     ...{ system, nodes: NODES, directory, portBase: Number(given.port) },
     ...{ seconds, warmupSeconds: 2 * seconds, backlogMegabytes: Number(given.megabytes) },
@@ -84,9 +77,7 @@ async function move(cluster: Cluster, targets: readonly PartitionTarget[]): Prom
     await sleep(POLL_MS)
     if ((await listReassignments(cluster)).size > 0) continue
     const now = await replicasOf(cluster)
-    const isDone = targets.every(
-      ({ partition, replicas }) => now[partition]!.join() === replicas.join(),
-    )
+    const isDone = targets.every(({ partition, replicas }) => now[partition]!.join() === replicas.join())
     if (isDone) return (performance.now() - startedMs) / 1000
   }
   throw new Error(`the moves did not finish in ${WAIT_MS_MAX} ms`)
@@ -111,11 +102,7 @@ async function evacuate(stage: Stage, cluster: Cluster): Promise<void> {
     const at = replicas.indexOf(NODES)
     return at < 0 ? [] : { partition, replicas: replicas.with(at, spareNode(stage, replicas)) }
   })
-  const producer = await startProducer({
-    bootstrap: stage.bootstrap,
-    topic: TOPIC,
-    rate: Number(given.rate),
-  })
+  const producer = await startProducer({ bootstrap: stage.bootstrap, topic: TOPIC, rate: Number(given.rate) })
   try {
     await producer.during(() => sleep(warmupSeconds * 1000))
     const before = await producer.during(() => sleep(seconds * 1000))
@@ -127,9 +114,7 @@ async function evacuate(stage: Stage, cluster: Cluster): Promise<void> {
       await sleep(AFTERMATH_MS)
     })
     console.log(`  before: ${latencyText(before)}`)
-    console.log(
-      `  during: ${latencyText(during)} (p99 × ${(during.p99Ms / before.p99Ms).toFixed(1)})`,
-    )
+    console.log(`  during: ${latencyText(during)} (p99 × ${(during.p99Ms / before.p99Ms).toFixed(1)})`)
   } finally {
     await producer.close()
   }
@@ -152,9 +137,7 @@ async function copy(stage: Stage, cluster: Cluster): Promise<void> {
   }
   await measure('disk', diskRate)
   const throttle = Number(given.throttle)
-  await alterConfig(cluster, ALL_NODES, {
-    'chronik.reassignment.max.bytes.per.second': String(throttle * 1e6),
-  })
+  await alterConfig(cluster, ALL_NODES, { 'chronik.reassignment.max.bytes.per.second': String(throttle * 1e6) })
   await measure('throttle', throttle)
 }
 

@@ -36,9 +36,7 @@ const CLIENTS = 20
 
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-schemas-'))
 const nodes = new ClusterProcesses({ directory, nodes: 3, portBase: Number(options.port) })
-const client = new Cluster(nodeEnv({ log: { level: 'error' } }), {
-  bootstrap: [...nodes.kafka.values()],
-})
+const client = new Cluster(nodeEnv({ log: { level: 'error' } }), { bootstrap: [...nodes.kafka.values()] })
 const agent = new Agent({ keepAlive: true })
 
 /** About 800 bytes. */
@@ -51,18 +49,12 @@ function schemaOf(name: string): string {
   return JSON.stringify({ type: 'record', name, fields })
 }
 
-function ask(
-  node: number,
-  route: string,
-  body?: object,
-): Promise<{ id?: number; schema?: string }> {
+function ask(node: number, route: string, body?: object): Promise<{ id?: number; schema?: string }> {
   return new Promise((resolve, reject) => {
     const to = { host: '127.0.0.1', port: nodes.httpPort(node), path: `/schema-registry${route}` }
     const method = body === undefined ? 'GET' : 'POST'
     const headers = { 'content-type': 'application/json' }
-    request({ ...to, method, headers, agent }, (response) =>
-      resolve(json(response) as Promise<object>),
-    )
+    request({ ...to, method, headers, agent }, (response) => resolve(json(response) as Promise<object>))
       .on('error', reject)
       .end(body && JSON.stringify(body))
   })
@@ -137,9 +129,7 @@ async function registerUnderKills(): Promise<number> {
     for (let i = 0; !over.signal.aborted; i++) {
       const schema = schemaOf(`C${c}_${i}`)
       // A killed node resets its connections.
-      const answer = await ask(((c + i) % 3) + 1, `/subjects/c${c}-${i}/versions`, {
-        schema,
-      }).catch(() => undefined)
+      const answer = await ask(((c + i) % 3) + 1, `/subjects/c${c}-${i}/versions`, { schema }).catch(() => undefined)
       if (answer?.id !== undefined) acknowledged.push([answer.id, schema])
       await sleep(50)
     }
@@ -165,8 +155,7 @@ async function registerUnderKills(): Promise<number> {
   return acknowledged.length
 }
 
-const megabytes = (): number[] =>
-  nodes.ids.map((id) => sampleProcess(nodes.pidOf(id)!).residentMegabytes)
+const megabytes = (): number[] => nodes.ids.map((id) => sampleProcess(nodes.pidOf(id)!).residentMegabytes)
 
 try {
   await nodes.open()
@@ -178,13 +167,9 @@ try {
   for (const node of nodes.ids) console.log(`look-up by id on node ${node}: ${await lookUps(node)}`)
   const more = megabytes().map((now, i) => Math.round(now - before[i]!))
   console.log(`more resident memory, by node: ${more.join(', ')} MB`)
-  console.log(
-    `from SIGKILL of the leader to the next registration: ${Math.round(await failover())} ms`,
-  )
+  console.log(`from SIGKILL of the leader to the next registration: ${Math.round(await failover())} ms`)
   const registered = await registerUnderKills()
-  console.log(
-    `${registered} registrations by ${CLIENTS} clients during ${options.kills} kills: none lost, no id twice`,
-  )
+  console.log(`${registered} registrations by ${CLIENTS} clients during ${options.kills} kills: none lost, no id twice`)
 } finally {
   agent.destroy()
   client.close()

@@ -42,9 +42,7 @@ function writePlot({ name, headline }: Workload, results: Results): void {
   const { title, unit } = figureKinds[headline]
   const bars = systemNames.flatMap((system) => {
     const rounds = bySystem.get(system)
-    return rounds === undefined
-      ? []
-      : { name: systems[system].title, values: valuesOf(rounds, headline) }
+    return rounds === undefined ? [] : { name: systems[system].title, values: valuesOf(rounds, headline) }
   })
   writeFileSync(path.join(results.directory, `${name}.svg`), plot(`${title}, ${unit}`, bars))
 }
@@ -56,9 +54,7 @@ export function table({ name, headline }: Workload, results: Results): string {
   const of = (system: SystemName) => rounds.filter((round) => round.system === system)
   const names = [...new Set(rounds.flatMap(({ figures }) => Object.keys(figures)))].filter(isFigure)
   const ordered = [headline, ...names.filter((figure) => figure !== headline)]
-  const versus = present.filter(
-    (one) => one !== oursBeside(one) && present.includes(oursBeside(one)),
-  )
+  const versus = present.filter((one) => one !== oursBeside(one) && present.includes(oursBeside(one)))
   const head = [
     'median (min to max)',
     ...present.map((system) => systems[system].title),
@@ -78,8 +74,7 @@ export function table({ name, headline }: Workload, results: Results): string {
 }
 
 /** A system is compared with the Chronik that is as secured as itself. */
-const oursBeside = (system: SystemName): SystemName =>
-  isSecured(system) ? 'chronik-secured' : 'chronik'
+const oursBeside = (system: SystemName): SystemName => (isSecured(system) ? 'chronik-secured' : 'chronik')
 
 function spread(figure: FigureName, values: readonly number[]): string {
   if (values.length === 0) return ''

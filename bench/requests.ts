@@ -58,9 +58,7 @@ try {
     await measured('the first request of the HTTP API', () => ask('/topics'))
     const wide = { name: 'wide', partitions }
     await measured(`a topic of ${partitions} partitions`, () => createTopic(cluster, wide))
-    await measured('the first record through the HTTP API', () =>
-      ask('/topics/wide/records', { value: 'v' }),
-    )
+    await measured('the first record through the HTTP API', () => ask('/topics/wide/records', { value: 'v' }))
     await measured('a config of it', () =>
       alterConfig(cluster, { type: 'topic', name: 'wide' }, { 'retention.ms': '1000000' }),
     )

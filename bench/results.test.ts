@@ -55,14 +55,10 @@ test('a ratio above 1 means that we are better, whichever way that is', () => {
 test('the report shows medians, spread, ratios and limits, and a plot beside it', () => {
   const results = new Results(directory, circumstances)
   for (const [i, value] of [30, 60, 45].entries()) results.add('w1-16k', round(i, 'chronik', value))
-  for (const [i, value] of [15, 14, 16].entries())
-    results.add('w1-16k', round(i, 'kafka-flush', value))
+  for (const [i, value] of [15, 14, 16].entries()) results.add('w1-16k', round(i, 'kafka-flush', value))
   writeReport(results, workloads)
   const page = readFileSync(path.join(directory, 'report.md'), 'utf8')
-  assert.match(
-    page,
-    /\| produce throughput, MB\/s \| 45\.0 \(30\.0 to 60\.0\) \| 15\.0 \(14\.0 to 16\.0\) \| 3\.00 \|/,
-  )
+  assert.match(page, /\| produce throughput, MB\/s \| 45\.0 \(30\.0 to 60\.0\) \| 15\.0 \(14\.0 to 16\.0\) \| 3\.00 \|/)
   assert.match(page, /raw disk: 500 MB\/s/)
   assert.match(readFileSync(path.join(directory, 'w1-16k.svg'), 'utf8'), /Kafka with fsync/)
 })

@@ -15,14 +15,7 @@ import { provide } from '../test/compat/install.ts'
 import { commandLine } from '../tools/command-line.ts'
 import { runOk } from '../src/chaos/processes/process.ts'
 import type { Figures } from './figures.ts'
-import {
-  busySeconds,
-  hardware,
-  killChildren,
-  machineLine,
-  measureDisk,
-  measureLoopback,
-} from './machine.ts'
+import { busySeconds, hardware, killChildren, machineLine, measureDisk, measureLoopback } from './machine.ts'
 import { roundLine, table, writeReport } from './report.ts'
 import { type Limits, Results, type Round } from './results.ts'
 import { Stage } from './stage.ts'
@@ -52,14 +45,7 @@ const LOOPBACK_SECONDS = 1
 const directory = mkdtempSync(path.join(given.directory ?? tmpdir(), 'chronik-bench-'))
 const usual = given.quick
   ? { systems: 'chronik', rounds: 1, warmup: 2, seconds: 5, limit: 2, backlog: 500 }
-  : {
-      systems: 'chronik,kafka',
-      rounds: 3,
-      warmup: 5,
-      seconds: 8,
-      limit: 1,
-      backlog: 1000,
-    }
+  : { systems: 'chronik,kafka', rounds: 3, warmup: 5, seconds: 8, limit: 1, backlog: 1000 }
 const limitSeconds = Number(given['limit-seconds'] ?? usual.limit)
 const circumstances = {
   hardware: hardware(),
@@ -83,9 +69,7 @@ function chosenWorkloads(): readonly Workload[] {
     throw new Error(`${unknown}: there is no such workload; there are ${names}`)
   }
   if (positionals.length > 0) return workloads.filter(({ name }) => positionals.includes(name))
-  return workloads.filter(({ name, quick }) =>
-    given.quick ? quick === true : STANDARD_WORKLOADS.includes(name),
-  )
+  return workloads.filter(({ name, quick }) => (given.quick ? quick === true : STANDARD_WORKLOADS.includes(name)))
 }
 
 async function measureLimits(): Promise<Limits> {

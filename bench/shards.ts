@@ -58,16 +58,10 @@ async function generate(port: number, partitions: readonly number[], load: Load)
   const value = new Uint8Array(Number(options['record-bytes']))
   const records = buildBatch([{ key: null, value, timestampMs: Date.now() }])
   const topicData = [
-    {
-      name: TOPIC,
-      topicId: ZERO_UUID,
-      partitionData: partitions.map((index) => ({ index, records })),
-    },
+    { name: TOPIC, topicId: ZERO_UUID, partitionData: partitions.map((index) => ({ index, records })) },
   ]
   const body = { transactionalId: null, acks: -1, timeoutMs: 30_000, topicData }
-  const request = Buffer.concat(
-    encodeRequest(produce, VERSION, { correlationId: 0, clientId: TOPIC }, body),
-  )
+  const request = Buffer.concat(encodeRequest(produce, VERSION, { correlationId: 0, clientId: TOPIC }, body))
   const requests = Buffer.concat(Array.from({ length: IN_FLIGHT }, () => request))
   const frames = new FrameSplitter({ frameBytesMax: 1 << 20 })
   const socket = connect({ host: '127.0.0.1', port, noDelay: true })
@@ -94,9 +88,7 @@ async function measure(cluster: Cluster, pids: readonly number[]): Promise<Round
     () => 'leaders',
     async () => {
       const partitions = (await cluster.refresh([TOPIC])).topics[0]?.partitions ?? []
-      return (
-        partitions.length > 0 && partitions.every(({ leader, replicas }) => leader === replicas[0])
-      )
+      return partitions.length > 0 && partitions.every(({ leader, replicas }) => leader === replicas[0])
     },
   )
   await sleep(1_000)
@@ -104,9 +96,7 @@ async function measure(cluster: Cluster, pids: readonly number[]): Promise<Round
   const load = { acknowledged: 0, isOver: false }
   const generators = Promise.all(
     nodes.flatMap(({ id, port }) => {
-      const led = topics[0]!.partitions
-        .filter(({ leader }) => leader === id)
-        .map(({ partition }) => partition)
+      const led = topics[0]!.partitions.filter(({ leader }) => leader === id).map(({ partition }) => partition)
       const groups = Map.groupBy(led, (_, i) => Math.floor(i / PARTITIONS_PER_REQUEST))
       return [...groups.values()].map((group) => generate(port, group, load))
     }),
@@ -121,8 +111,7 @@ async function measure(cluster: Cluster, pids: readonly number[]): Promise<Round
   const after = await sampleAfter(Number(options.seconds) * 1_000)
   load.isOver = true
   await generators
-  const perSecond = (key: keyof typeof after) =>
-    (after[key] - before[key]) / (after.seconds - before.seconds)
+  const perSecond = (key: keyof typeof after) => (after[key] - before[key]) / (after.seconds - before.seconds)
   const rate = perSecond('records')
   const cpuMicros = (1e6 * perSecond('server')) / rate
   console.log(
@@ -136,16 +125,7 @@ async function runRound(shards: number, results: Round[]): Promise<void> {
   const port = await freePorts(2 * shards)
   const directory = mkdtempSync(path.join(options.directory, 'chronik-shards-'))
   const machine = new MachineProcess([
-    ...[
-      '--shards',
-      String(shards),
-      '--data-dir',
-      directory,
-      '--http',
-      'off',
-      '--kafka',
-      `127.0.0.1:${port}`,
-    ],
+    ...['--shards', String(shards), '--data-dir', directory, '--http', 'off', '--kafka', `127.0.0.1:${port}`],
     ...(shards === 1 ? [] : ['--raft', `127.0.0.1:${port + shards}`]),
   ])
   try {
@@ -170,5 +150,4 @@ const ratioOf = (key: keyof Round): number =>
   median(sharded.map((one) => one[key])) / median(single.map((one) => one[key]))
 console.log(`rate: ${ratioOf('rate').toFixed(2)} times (at least ${RATE_RATIO_MIN})`)
 console.log(`CPU per record: ${ratioOf('cpuMicros').toFixed(2)} times (at most ${CPU_RATIO_MAX})`)
-process.exitCode =
-  ratioOf('rate') >= RATE_RATIO_MIN && ratioOf('cpuMicros') <= CPU_RATIO_MAX ? 0 : 1
+process.exitCode = ratioOf('rate') >= RATE_RATIO_MIN && ratioOf('cpuMicros') <= CPU_RATIO_MAX ? 0 : 1

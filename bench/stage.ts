@@ -142,8 +142,6 @@ export function dropPageCache(): void {
   try {
     writeFileSync('/proc/sys/vm/drop_caches', '3')
   } catch (cause) {
-    throw new Error('the page cache can be dropped by root alone: run this workload as root', {
-      cause,
-    })
+    throw new Error('the page cache can be dropped by root alone: run this workload as root', { cause })
   }
 }

@@ -113,9 +113,7 @@ async function many(store: Store): Promise<void> {
   const begun = nowMs()
   const before = store.stats().syncs
   const logs = Array.from({ length: 256 }, (_, i) => newLog(store, `many-${i}`))
-  const results = await Promise.all(
-    logs.map((log) => pump(log, template, 4, begun + seconds * 1000)),
-  )
+  const results = await Promise.all(logs.map((log) => pump(log, template, 4, begun + seconds * 1000)))
   const tookMs = nowMs() - begun
   const appends = results.reduce((sum, result) => sum + result.appends, 0)
   const latencies = results.flatMap((result) => result.latenciesMs)

@@ -54,11 +54,7 @@ export function Shell() {
       </nav>
       <main id="main" tabIndex={-1}>
         <Silence />
-        {view === undefined ? (
-          <Nowhere />
-        ) : (
-          <view.View key={JSON.stringify(path)} path={rest} query={query} />
-        )}
+        {view === undefined ? <Nowhere /> : <view.View key={JSON.stringify(path)} path={rest} query={query} />}
       </main>
       <Toast />
       {help && <Help views={views} onClose={() => setHelp(false)} />}
@@ -108,8 +104,8 @@ function Silence() {
     <section class="verdict bad silence" role="alert">
       <p class="headline">No updates since {clock(live.heardMs)}</p>
       <p class="detail">
-        Node {cluster.nodeId} is not responding, so this page may be out of date. The console keeps
-        retrying{cluster.nodes.length > 1 && ', and switches to another node if it can reach one'}.
+        Node {cluster.nodeId} is not responding, so this page may be out of date. The console keeps retrying
+        {cluster.nodes.length > 1 && ', and switches to another node if it can reach one'}.
       </p>
     </section>
   )

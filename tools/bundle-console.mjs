@@ -50,16 +50,11 @@ function writeAll(folder, outputs) {
     .replace('SCRIPT', named('.js'))
     .replace('STYLE', named('.css'))
     .replace('ICON', named('.svg'))
-  const files = [
-    ...outputs.map(({ path, contents }) => [basename(path), contents]),
-    ['index.html', Buffer.from(page)],
-  ]
+  const files = [...outputs.map(({ path, contents }) => [basename(path), contents]), ['index.html', Buffer.from(page)]]
   for (const [name, contents] of files) {
     writeFileSync(join(folder, name), contents)
     writeFileSync(join(folder, `${name}.gz`), gzipSync(contents, { level: 9 }))
   }
-  const licences = packages.map(
-    (name) => `${name}\n\n${readFileSync(join('node_modules', name, 'LICENSE'), 'utf8')}`,
-  )
+  const licences = packages.map((name) => `${name}\n\n${readFileSync(join('node_modules', name, 'LICENSE'), 'utf8')}`)
   writeFileSync(join(folder, 'LICENCES.txt'), licences.join('\n'))
 }

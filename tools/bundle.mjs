@@ -74,9 +74,7 @@ function removeUnusedTypes(outDir) {
   for (let file = left.pop(); file !== undefined; file = left.pop()) {
     if (used.has(file)) continue
     used.add(file)
-    for (const [, specifier] of readFileSync(file, 'utf8').matchAll(
-      /(?:from |import\()['"](\.[^'"]+)['"]/g,
-    )) {
+    for (const [, specifier] of readFileSync(file, 'utf8').matchAll(/(?:from |import\()['"](\.[^'"]+)['"]/g)) {
       left.push(join(dirname(file), specifier.replace(/\.[jt]s$/, '.d.ts')))
     }
   }

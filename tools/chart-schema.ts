@@ -85,11 +85,7 @@ export function chartSchemaText(): string {
       {
         nodes: nodeCount,
         access: oneOf('secured', 'open'),
-        image: exactly({
-          repository: matching('.'),
-          tag: text,
-          pullPolicy: oneOf('Always', 'IfNotPresent', 'Never'),
-        }),
+        image: exactly({ repository: matching('.'), tag: text, pullPolicy: oneOf('Always', 'IfNotPresent', 'Never') }),
         imagePullSecrets: list,
         storage: exactly({ size: matching('^[0-9.]+([KMGTPE]i?|k)$'), className: text }),
         config: configSchema(),
@@ -114,10 +110,7 @@ export function chartSchemaText(): string {
           { loadBalancers: { ...whole, minimum: 0, maximum: MEMBERS_MAX } },
         ),
         spread: exactly(
-          {
-            machines: oneOf('required', 'preferred'),
-            zones: oneOf('required', 'preferred'),
-          },
+          { machines: oneOf('required', 'preferred'), zones: oneOf('required', 'preferred') },
           { minZones: { ...whole, minimum: 1 } },
         ),
         racks: texts,
@@ -171,10 +164,7 @@ function configSchema(): Schema {
       from === undefined ? valueSchema(definition) : { const: from },
     ] as const
   })
-  return {
-    ...among(Object.fromEntries(known)),
-    patternProperties: Object.fromEntries(ofListeners),
-  }
+  return { ...among(Object.fromEntries(known)), patternProperties: Object.fromEntries(ofListeners) }
 }
 
 const fromSecret = ({ type }: AnyConfigDefinition, environment: string): string | undefined =>

@@ -5,8 +5,7 @@ import { test } from 'node:test'
 import { checkNumbers, headOf } from './command-line.ts'
 
 const program = path.join(import.meta.dirname, '..', 'verify', 'cluster', 'run.ts')
-const run = (...args: string[]) =>
-  spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' })
+const run = (...args: string[]) => spawnSync(process.execPath, [program, ...args], { encoding: 'utf8' })
 
 test('the head of a program is its help', () => {
   const { status, stdout } = run('--help')

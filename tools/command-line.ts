@@ -8,10 +8,7 @@ import { parseArgs, type ParseArgsConfig } from 'node:util'
  * what can't be understood ends the process with 2 and says why. An option that the comment calls `--name N`, or whose default is a number,
  * takes nothing else.
  */
-export function commandLine<const T extends ParseArgsConfig>(
-  file: string,
-  config: T,
-): ReturnType<typeof parseArgs<T>> {
+export function commandLine<const T extends ParseArgsConfig>(file: string, config: T): ReturnType<typeof parseArgs<T>> {
   const given = process.argv.slice(2)
   const help = headOf(readFileSync(file, 'utf8'))
   if (given.includes('--help') || given.includes('-h')) {
@@ -39,11 +36,7 @@ export function headOf(source: string): string {
     .join('\n')
 }
 
-export function checkNumbers(
-  help: string,
-  { options = {} }: ParseArgsConfig,
-  values: object,
-): void {
+export function checkNumbers(help: string, { options = {} }: ParseArgsConfig, values: object): void {
   for (const [name, value] of Object.entries(values)) {
     const counts = isNumber(options[name]?.default) || new RegExp(`--${name} N\\b`).test(help)
     if (!counts || isNumber(value)) continue

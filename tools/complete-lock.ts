@@ -50,11 +50,7 @@ function platformOf(name: string): { os: string[]; cpu: string[]; libc?: string[
   const [, os, cpu, variant = ''] = match ?? []
   if (os === undefined || cpu === undefined) throw new Error(`${name} names no platform`)
   if (os !== 'linux') return { os: [os], cpu: [cpu] }
-  const libc = variant.startsWith('musl')
-    ? ['musl']
-    : variant.startsWith('gnu')
-      ? ['glibc']
-      : undefined
+  const libc = variant.startsWith('musl') ? ['musl'] : variant.startsWith('gnu') ? ['glibc'] : undefined
   return { os: [os], cpu: [cpu], ...(libc === undefined ? {} : { libc }) }
 }
 

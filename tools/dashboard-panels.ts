@@ -40,12 +40,12 @@ const figure = (title: string, expr: string, help: string, bad?: number): Panel 
   figure: bad === undefined ? {} : { bad },
 })
 
-const chart = (
-  title: string,
-  unit: Panel['unit'],
-  help: string,
-  ...queries: readonly Query[]
-): Panel => ({ title, unit, help, queries })
+const chart = (title: string, unit: Panel['unit'], help: string, ...queries: readonly Query[]): Panel => ({
+  title,
+  unit,
+  help,
+  queries,
+})
 
 const cluster: Row = {
   title: 'Cluster',
@@ -106,10 +106,7 @@ const traffic: Row = {
       'Errors in responses',
       'ops',
       'Some errors are normal, such as NOT_LEADER_OR_FOLLOWER after a leader change.',
-      {
-        expr: `sum by (api, error) (${rate('chronik_request_errors_total')})`,
-        legend: '{{api}} {{error}}',
-      },
+      { expr: `sum by (api, error) (${rate('chronik_request_errors_total')})`, legend: '{{api}} {{error}}' },
     ),
     chart('Connections', 'short', 'Open client connections.', {
       expr: `sum by (instance, listener) (chronik_connections{${at}})`,
@@ -153,10 +150,7 @@ const replication: Row = {
       'Replicas behind',
       'short',
       'Replication lag of a node in records, summed over the partitions that it follows.',
-      {
-        expr: 'sum by (node) (chronik_follower_lag_records{job="$job"})',
-        legend: 'node {{node}}',
-      },
+      { expr: 'sum by (node) (chronik_follower_lag_records{job="$job"})', legend: 'node {{node}}' },
     ),
     chart('Elections', 'ops', 'Elections started, by reason.', {
       expr: `sum by (reason) (${rate('chronik_elections_total')})`,
@@ -166,31 +160,20 @@ const replication: Row = {
       'Leaderships taken',
       'ops',
       'How often per second a node became the leader of a partition or of the metadata log.',
-      {
-        expr: `sum by (instance) (${rate('chronik_leader_changes_total')})`,
-        legend: '{{instance}}',
-      },
+      { expr: `sum by (instance) (${rate('chronik_leader_changes_total')})`, legend: '{{instance}}' },
     ),
     chart('Peer connectivity', 'short', 'How many other nodes can reach the Raft port of a node.', {
       expr: 'sum by (node) (chronik_peer_up{job="$job"})',
       legend: 'node {{node}}',
     }),
-    chart(
-      'Suspect replicas',
-      'short',
-      'Replicas that may have lost data, and cannot vote until they have recovered.',
-      {
-        expr: `chronik_suspect_replicas{${at}}`,
-        legend: '{{instance}} {{shard}}',
-      },
-    ),
+    chart('Suspect replicas', 'short', 'Replicas that may have lost data, and cannot vote until they have recovered.', {
+      expr: `chronik_suspect_replicas{${at}}`,
+      legend: '{{instance}} {{shard}}',
+    }),
   ],
 }
 
-const ofCluster = (metric: string, legend: string): Query => ({
-  expr: `max(${metric}{job="$job"})`,
-  legend,
-})
+const ofCluster = (metric: string, legend: string): Query => ({ expr: `max(${metric}{job="$job"})`, legend })
 
 const scaling: Row = {
   title: 'Scaling',
@@ -285,10 +268,7 @@ const transactions: Row = {
       'Oldest open transaction',
       's',
       'How long the last stable offset has been held back, in the partitions that a node leads.',
-      {
-        expr: `chronik_partitions_oldest_transaction_age_seconds{${at}}`,
-        legend: '{{instance}} {{shard}}',
-      },
+      { expr: `chronik_partitions_oldest_transaction_age_seconds{${at}}`, legend: '{{instance}} {{shard}}' },
     ),
     chart('Open transactions', 'short', 'By coordinator.', {
       expr: `chronik_transactions_open{${at}}`,
@@ -300,15 +280,10 @@ const transactions: Row = {
       'Time from the decision of a transaction until all of its markers are committed.',
       ...quantiles('chronik_transaction_markers_seconds', 'instance'),
     ),
-    chart(
-      'Transactional ids',
-      'short',
-      'By coordinator; chronik.transactional.ids.max limits them.',
-      {
-        expr: `chronik_transactional_ids{${at}}`,
-        legend: '{{instance}} {{shard}}',
-      },
-    ),
+    chart('Transactional ids', 'short', 'By coordinator; chronik.transactional.ids.max limits them.', {
+      expr: `chronik_transactional_ids{${at}}`,
+      legend: '{{instance}} {{shard}}',
+    }),
   ],
 }
 
@@ -384,10 +359,7 @@ const processes: Row = {
       'Backpressure',
       's',
       'Time per second, summed over all connections, for which reading was paused by an in-flight limit.',
-      {
-        expr: `sum by (instance) (${rate('chronik_throttled_seconds_total')})`,
-        legend: '{{instance}}',
-      },
+      { expr: `sum by (instance) (${rate('chronik_throttled_seconds_total')})`, legend: '{{instance}}' },
     ),
     chart('Up for', 's', 'Time since the process started.', {
       expr: `time() - process_start_time_seconds{${at}}`,

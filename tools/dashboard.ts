@@ -5,24 +5,9 @@ import { type Panel, rows } from './dashboard-panels.ts'
 /** The choices at the top. */
 const variables = [
   { name: 'job', label: 'Cluster', query: 'label_values(chronik_ready, job)', several: false },
-  {
-    name: 'node',
-    label: 'Node',
-    query: 'label_values(chronik_ready{job="$job"}, instance)',
-    several: true,
-  },
-  {
-    name: 'topic',
-    label: 'Topic',
-    query: 'label_values(chronik_partition_epoch{job="$job"}, topic)',
-    several: true,
-  },
-  {
-    name: 'group',
-    label: 'Group',
-    query: 'label_values(chronik_group_members{job="$job"}, group)',
-    several: true,
-  },
+  { name: 'node', label: 'Node', query: 'label_values(chronik_ready{job="$job"}, instance)', several: true },
+  { name: 'topic', label: 'Topic', query: 'label_values(chronik_partition_epoch{job="$job"}, topic)', several: true },
+  { name: 'group', label: 'Group', query: 'label_values(chronik_group_members{job="$job"}, group)', several: true },
 ] as const
 
 const source = { type: 'prometheus', uid: '${datasource}' }
@@ -33,30 +18,14 @@ export function dashboardText(): string {
   const panels: object[] = []
   let y = 0
   for (const { title, panels: inRow } of rows) {
-    panels.push(
-      frame(
-        panels.length,
-        title,
-        'row',
-        { x: 0, y, w: COLUMNS, h: 1 },
-        { collapsed: false, panels: [] },
-      ),
-    )
+    panels.push(frame(panels.length, title, 'row', { x: 0, y, w: COLUMNS, h: 1 }, { collapsed: false, panels: [] }))
     y++
     const figures = inRow[0]?.figure !== undefined
     const [w, h] = figures ? [COLUMNS / inRow.length, 4] : [COLUMNS / 3, 8]
     for (const [i, panel] of inRow.entries()) {
       const x = (i * w) % COLUMNS
       if (i > 0 && x === 0) y += h
-      panels.push(
-        frame(
-          panels.length,
-          panel.title,
-          figures ? 'stat' : 'timeseries',
-          { x, y, w, h },
-          drawn(panel),
-        ),
-      )
+      panels.push(frame(panels.length, panel.title, figures ? 'stat' : 'timeseries', { x, y, w, h }, drawn(panel)))
     }
     y += h
   }
@@ -88,10 +57,7 @@ function drawn({ help, unit, queries, figure: single }: Panel): object {
     description: help,
     datasource: source,
     fieldConfig: {
-      defaults: {
-        unit,
-        ...(single === undefined ? { min: 0 } : { thresholds: { mode: 'absolute', steps } }),
-      },
+      defaults: { unit, ...(single === undefined ? { min: 0 } : { thresholds: { mode: 'absolute', steps } }) },
       overrides: [],
     },
     options:
@@ -114,12 +80,7 @@ function drawn({ help, unit, queries, figure: single }: Panel): object {
   }
 }
 
-const sourceVariable = {
-  name: 'datasource',
-  label: 'Prometheus',
-  type: 'datasource',
-  query: 'prometheus',
-}
+const sourceVariable = { name: 'datasource', label: 'Prometheus', type: 'datasource', query: 'prometheus' }
 
 function variable({ name, label, query, several }: (typeof variables)[number]): object {
   return {

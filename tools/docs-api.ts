@@ -78,9 +78,7 @@ function section(operation: Operation, components: Record<string, JsonSchema>): 
   if (answer !== undefined) {
     const schema = schemaOf(answer, 'output', components)
     const named =
-      schema.$ref === undefined
-        ? `:\n\n${shape(schema)}`
-        : ` [${wanted(schema)}](#${wanted(schema).toLowerCase()}).`
+      schema.$ref === undefined ? `:\n\n${shape(schema)}` : ` [${wanted(schema)}](#${wanted(schema).toLowerCase()}).`
     parts.push(`Returns${status === undefined ? '' : ` status ${status} with`}${named}`)
   } else if (text !== undefined) {
     parts.push(`Returns \`${text}\`.`)
@@ -121,11 +119,7 @@ function lines(schema: JsonSchema, indent: string): string[] {
       if (inner === undefined) return [`${indent}  ${name}${optional}: ${brief(field)}${comment}`]
       const [first = '', ...rest] = lines(inner.schema, `${indent}  `)
       const last = rest.pop() ?? ''
-      return [
-        `${indent}  ${name}${optional}: ${inner.open}${first.trim()}${comment}`,
-        ...rest,
-        `${last}${inner.close}`,
-      ]
+      return [`${indent}  ${name}${optional}: ${inner.open}${first.trim()}${comment}`, ...rest, `${last}${inner.close}`]
     }),
     `${indent}}`,
   ]
@@ -148,9 +142,7 @@ function brief(schema: JsonSchema): string {
   if (schema.const !== undefined) return String(schema.const)
   if (schema.$ref !== undefined) return wanted(schema)
   if (schema.properties !== undefined) {
-    const inner = Object.entries(schema.properties).map(
-      ([name, field]) => `${name}: ${brief(field)}`,
-    )
+    const inner = Object.entries(schema.properties).map(([name, field]) => `${name}: ${brief(field)}`)
     return `{ ${inner.join(', ')} }`
   }
   if (schema.type === 'object') return '{ name: value, … }'

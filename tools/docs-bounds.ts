@@ -28,11 +28,7 @@ export function boundsTable(): string {
         String(HTTP_CONNECTIONS_MAX),
         'Connections beyond the limit can request only `/livez` and `/readyz`; other requests get status 503 `TOO_MANY_CONNECTIONS`.',
       ],
-      [
-        'The body of an HTTP request',
-        `${HTTP_BODY_BYTES_MAX / 1024} KiB`,
-        'The request is rejected with status 413.',
-      ],
+      ['The body of an HTTP request', `${HTTP_BODY_BYTES_MAX / 1024} KiB`, 'The request is rejected with status 413.'],
       [
         "Clients of a node's event stream, including open consoles",
         String(READERS_MAX),

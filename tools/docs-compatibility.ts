@@ -84,11 +84,7 @@ function loginsTable(): string {
   const rows: readonly ClientLogins[] = Object.values(clientLogins)
   const yesOrNo = (isSo: boolean): string => (isSo ? 'yes' : 'no')
   return markdownTable(
-    [
-      'client',
-      ...LOGIN_WAYS.map((way) => (way === 'certificate' ? 'mTLS' : way)),
-      're-authenticates',
-    ],
+    ['client', ...LOGIN_WAYS.map((way) => (way === 'certificate' ? 'mTLS' : way)), 're-authenticates'],
     rows.map(({ client, ways, again }) => [
       client,
       ...LOGIN_WAYS.map((way) => yesOrNo(ways.includes(way))),
@@ -121,22 +117,15 @@ const subjects: readonly (readonly [subject: string, keys: readonly number[]])[]
 const internal = [52, 53, 54, 56, 58, 59, 62, 63, 67, 70, 73, 82, 83, 84, 85, 86, 87]
 
 function notServed(served: readonly number[]): string {
-  const missing = Object.entries(API_KEYS).filter(
-    ([, { key }]) => !served.includes(key) && !internal.includes(key),
-  )
+  const missing = Object.entries(API_KEYS).filter(([, { key }]) => !served.includes(key) && !internal.includes(key))
   const listed = subjects.flatMap(([, keys]) => keys)
   const named = (keys: readonly number[]): string[] =>
     missing.filter(([, { key }]) => keys.includes(key)).map(([name]) => name)
   const rest = missing.filter(([, { key }]) => !listed.includes(key)).map(([name]) => name)
-  const rows = [
-    ...subjects.map(([subject, keys]) => [subject, named(keys)] as const),
-    ['Others', rest] as const,
-  ]
+  const rows = [...subjects.map(([subject, keys]) => [subject, named(keys)] as const), ['Others', rest] as const]
   return [
     'The following APIs are not implemented yet, and ApiVersions does not advertise them:',
     '',
-    ...rows
-      .filter(([, names]) => names.length > 0)
-      .map(([subject, names]) => `- ${subject}: ${names.join(', ')}`),
+    ...rows.filter(([, names]) => names.length > 0).map(([subject, names]) => `- ${subject}: ${names.join(', ')}`),
   ].join('\n')
 }

@@ -161,11 +161,9 @@ function valuesOf(definition: AnyConfigDefinition): string {
   const { type, values, min, max } = definition
   if (values !== undefined) return values.filter((value) => value !== '').join(', ')
   if (type === 'boolean') return 'true, false'
-  if (type !== 'int' && type !== 'long' && type !== 'double')
-    return type === 'list' ? 'list' : 'text'
+  if (type !== 'int' && type !== 'long' && type !== 'double') return type === 'list' ? 'list' : 'text'
   const hasMin = min !== undefined && !(type === 'int' && min === -(2 ** 31))
-  const hasMax =
-    max !== undefined && max !== (type === 'int' ? 2 ** 31 - 1 : Number.MAX_SAFE_INTEGER)
+  const hasMax = max !== undefined && max !== (type === 'int' ? 2 ** 31 - 1 : Number.MAX_SAFE_INTEGER)
   if (!hasMax) return hasMin ? `≥ ${min}` : 'a number'
   return `${min} … ${max}`
 }
@@ -180,8 +178,7 @@ function meaningOf(definition: AnyConfigDefinition): string {
   const all = refused.length === probes(definition).length
   const which = all
     ? 'Only the default is accepted'
-    : typeof definition.default === 'number' &&
-        definition.refuse(definition.default + 2) !== undefined
+    : typeof definition.default === 'number' && definition.refuse(definition.default + 2) !== undefined
       ? `Values above ${definition.default} are rejected`
       : `Rejected values: ${refused.map(({ value }) => String(value)).join(', ')}`
   return `${definition.documentation} *${which}: ${reason}.*`
@@ -203,9 +200,7 @@ function probes({ type, default: fallback, values, min, max }: AnyConfigDefiniti
       case 'int':
       case 'long': {
         const base = Number(fallback)
-        return [base - 1, base + 1, base + 2].filter(
-          (n) => n >= (min ?? -Infinity) && n <= (max ?? Infinity),
-        )
+        return [base - 1, base + 1, base + 2].filter((n) => n >= (min ?? -Infinity) && n <= (max ?? Infinity))
       }
       case 'enum':
         return [...(values ?? [])]

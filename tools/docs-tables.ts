@@ -22,11 +22,7 @@ const tables: Readonly<Record<string, () => string>> = {
   membership: () =>
     markdownTable(
       ['variant', 'what is done instead of the rule', 'violates'],
-      membershipVariants.map(({ name, breaks, violates }) => [
-        `\`${name}\``,
-        breaks,
-        `\`${violates}\``,
-      ]),
+      membershipVariants.map(({ name, breaks, violates }) => [`\`${name}\``, breaks, `\`${violates}\``]),
     ),
   problems: () => meanings(problemMeanings),
   scenarios: () =>
@@ -53,8 +49,7 @@ export function withTables(path: string): { readonly path: string; readonly text
   const page = readFileSync(join(import.meta.dirname, '..', path), 'utf8')
   const text = page.replaceAll(place, (_, begin: string, name: string, end: string) => {
     const table = tables[name]
-    if (table === undefined)
-      throw new Error(`${path} asks for a table "${name}", which nobody makes`)
+    if (table === undefined) throw new Error(`${path} asks for a table "${name}", which nobody makes`)
     return `${begin}\n${table()}\n\n${end}`
   })
   return { path, text }

@@ -18,8 +18,7 @@ export interface GeneratedPage {
 }
 
 const CHART = 'ops/helm/chronik'
-const fileText = (path: string): string =>
-  readFileSync(join(import.meta.dirname, '..', path), 'utf8')
+const fileText = (path: string): string => readFileSync(join(import.meta.dirname, '..', path), 'utf8')
 
 export async function generatedPages(): Promise<readonly GeneratedPage[]> {
   return [

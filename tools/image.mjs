@@ -27,14 +27,7 @@ const PROCESSORS = { amd64: 'x64', arm64: 'arm64' }
 
 /** What Node and the prebuilt part of @node-rs/crc32 load, by the package of Debian that has it. */
 const LIBRARIES = {
-  libc6: [
-    'ld-linux-*.so.*',
-    'libc.so.6',
-    'libdl.so.2',
-    'libm.so.6',
-    'libpthread.so.0',
-    'librt.so.1',
-  ],
+  libc6: ['ld-linux-*.so.*', 'libc.so.6', 'libdl.so.2', 'libm.so.6', 'libpthread.so.0', 'librt.so.1'],
   'libgcc-s1': ['libgcc_s.so.1'],
   'libstdc++6': ['libstdc++.so.6'],
 }

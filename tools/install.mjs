@@ -15,10 +15,7 @@ const ADVICE = [
     /ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ERR_SOCKET_TIMEOUT|EIDLETIMEOUT/,
     'npm can’t reach its registry: look at the network, a proxy, and `npm config get registry`, then try again',
   ],
-  [
-    /EACCES|EPERM/,
-    'a file belongs to somebody else: look at who owns this directory and npm’s cache, then try again',
-  ],
+  [/EACCES|EPERM/, 'a file belongs to somebody else: look at who owns this directory and npm’s cache, then try again'],
   [/ENOSPC/, 'the disk is full: make room for 1 GB, then try again'],
   [/EINTEGRITY/, 'what npm has in its cache is damaged: run `npm cache verify`, then try again'],
   [/E40[13]/, 'the registry asks for a login: look at `npm config get registry`, then try again'],
@@ -66,8 +63,7 @@ function staleness(modules, wanted, pinnedNode) {
   const installed = readPackages(lock)
   for (const [path, { version, optional }] of Object.entries(wanted)) {
     if (path === '' || (optional && installed[path] === undefined)) continue
-    if (installed[path]?.version !== version)
-      return `${path.replace(/^.*node_modules\//, '')} is not at ${version}`
+    if (installed[path]?.version !== version) return `${path.replace(/^.*node_modules\//, '')} is not at ${version}`
   }
   return undefined
 }
@@ -111,10 +107,7 @@ function npmCi(progress) {
 function fetchRuntime({ modules, pinnedNode, runtime, say }) {
   say(`npm ran no install scripts, so ${runtime} is fetched by itself …`)
   const stdio = ['ignore', 2, 2]
-  spawnSync(process.execPath, ['installArchSpecificPackage.js'], {
-    cwd: join(modules, 'node'),
-    stdio,
-  })
+  spawnSync(process.execPath, ['installArchSpecificPackage.js'], { cwd: join(modules, 'node'), stdio })
   const command = join(modules, '.bin', 'node')
   if (!existsSync(pinnedNode) || existsSync(command)) return
   mkdirSync(join(modules, '.bin'), { recursive: true })

@@ -13,11 +13,7 @@ const installer = JSON.stringify(join(import.meta.dirname, 'install.mjs'))
 function install(context: TestContext, npm: string) {
   const root = mkdtempSync(join(tmpdir(), 'chronik-install-'))
   context.after(() => rmSync(root, { recursive: true }))
-  const packages = {
-    '': {},
-    'node_modules/node': { version: '24.1.0' },
-    'node_modules/zod': { version: '4.0.0' },
-  }
+  const packages = { '': {}, 'node_modules/node': { version: '24.1.0' }, 'node_modules/zod': { version: '4.0.0' } }
   writeFileSync(join(root, 'package-lock.json'), JSON.stringify({ packages }))
   mkdirSync(join(root, 'programs'))
   const installed = `mkdir -p node_modules/node node_modules/zod

@@ -2,16 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -19,9 +10,7 @@ import { after, test } from 'node:test'
 const root = join(import.meta.dirname, '..')
 const folder = mkdtempSync(join(tmpdir(), 'chronik-launcher-'))
 after(() => rmSync(folder, { recursive: true }))
-const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-  version: string
-}
+const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
 
 function run(program: string, ...args: string[]) {
   const { status, stdout, stderr } = spawnSync(program, args, { cwd: folder, encoding: 'utf8' })
@@ -39,16 +28,14 @@ test('bin/chronik runs from anywhere, also through a link to a link', () => {
 
 test('a checkout whose sources are newer than what was built runs them, and says nothing of it', () => {
   const checkout = join(folder, 'checkout')
-  for (const name of ['bin', 'src/cli', 'dist/cli'])
-    mkdirSync(join(checkout, name), { recursive: true })
+  for (const name of ['bin', 'src/cli', 'dist/cli']) mkdirSync(join(checkout, name), { recursive: true })
   cpSync(join(root, 'bin', 'chronik'), join(checkout, 'bin', 'chronik'))
   symlinkSync(join(root, 'node_modules'), join(checkout, 'node_modules'))
   writeFileSync(join(checkout, 'dist/cli/main.js'), "console.log('built')")
   writeFileSync(join(checkout, 'dist/.stamp'), '')
   writeFileSync(join(checkout, 'src/cli/main.ts'), "console.log('sources')")
   // More of them than a pipe takes at once.
-  for (let i = 0; i < 2_000; i++)
-    writeFileSync(join(checkout, 'src', `${i}-${'x'.repeat(80)}.ts`), '')
+  for (let i = 0; i < 2_000; i++) writeFileSync(join(checkout, 'src', `${i}-${'x'.repeat(80)}.ts`), '')
   const program = join(checkout, 'bin', 'chronik')
   // As many programs start others.
   const started = () => run('/bin/sh', '-c', `trap '' PIPE; exec '${program}'`)
@@ -96,12 +83,7 @@ test('an unknown task is refused with those that there are', () => {
 })
 
 test('a selection of tests that matches nothing fails', () => {
-  const { status, stderr } = run(
-    process.execPath,
-    join(root, 'tools', 'run.mjs'),
-    'test',
-    'no-such-file',
-  )
+  const { status, stderr } = run(process.execPath, join(root, 'tools', 'run.mjs'), 'test', 'no-such-file')
   assert.equal(status, 1)
   assert.match(stderr, /no test file matches no-such-file/)
 })

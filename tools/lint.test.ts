@@ -28,9 +28,7 @@ const worldLines: readonly (readonly [rule: string, line: string])[] = [
   ['no-restricted-imports', "import type { Socket } from 'node:net'"],
   ['no-restricted-imports', "export const disk = import('node:fs')"],
   ['prefer-node-protocol', "import 'fs'"],
-  ...globalsOfTheWorld.map(
-    (name) => ['no-restricted-globals', `export const a${name} = ${name}`] as const,
-  ),
+  ...globalsOfTheWorld.map((name) => ['no-restricted-globals', `export const a${name} = ${name}`] as const),
   ['no-restricted-properties', 'export const b = Math.random()'],
   ['no-restricted-properties', 'export const c = AbortSignal.timeout(1)'],
   ['no-restricted-properties', 'export const d = process.hrtime()'],
@@ -39,8 +37,7 @@ const worldLines: readonly (readonly [rule: string, line: string])[] = [
 const worldText = worldLines.map(([, line]) => `${line}\n`).join('')
 
 /** The command line is a process. */
-const isAllowed = (folder: string, line: string): boolean =>
-  folder === 'src/cli' && line.endsWith('= process')
+const isAllowed = (folder: string, line: string): boolean => folder === 'src/cli' && line.endsWith('= process')
 
 /** Bad code by the rule that must report it. */
 const offences: Readonly<Record<string, string>> = {
@@ -50,8 +47,7 @@ const offences: Readonly<Record<string, string>> = {
   eqeqeq: 'export const a = (b: number): boolean => b == 1\n',
   'max-lines': '\n'.repeat(501),
   'max-lines-per-function': `export function a(): void {\n${'  a()\n'.repeat(91)}}\n`,
-  'no-cycle':
-    "import { a } from './no-cycle.ts'\nexport const b = (): unknown => a\nexport { b as a }\n",
+  'no-cycle': "import { a } from './no-cycle.ts'\nexport const b = (): unknown => a\nexport { b as a }\n",
   'no-empty': 'export function a(): void {\n  try {\n    a()\n  } catch {}\n}\n',
   'no-explicit-any': 'export const a = (b: any): unknown => b\n',
   'no-floating-promises': 'export const a = async (): Promise<number> => 1\na()\n',
@@ -70,9 +66,7 @@ describe('the linter', { timeout: 60_000 }, () => {
   ]
   const files = {
     ...Object.fromEntries([...closed, ...openToWorld].map((at) => [`${at}/world.ts`, worldText])),
-    ...Object.fromEntries(
-      Object.entries(offences).map(([rule, text]) => [`src/base/${rule}.ts`, text]),
-    ),
+    ...Object.fromEntries(Object.entries(offences).map(([rule, text]) => [`src/base/${rule}.ts`, text])),
     'src/storage/world.test.ts': worldText,
   }
   /** What it says, one complaint a line: `path:line:column: text [Error/plugin(rule)]`. */
@@ -83,8 +77,7 @@ describe('the linter', { timeout: 60_000 }, () => {
       mkdirSync(dirname(join(folder, path)), { recursive: true })
       writeFileSync(join(folder, path), text)
     }
-    for (const name of ['.oxlintrc.jsonc', 'tsconfig.json'])
-      cpSync(join(root, name), join(folder, name))
+    for (const name of ['.oxlintrc.jsonc', 'tsconfig.json']) cpSync(join(root, name), join(folder, name))
     symlinkSync(join(root, 'node_modules'), join(folder, 'node_modules'))
     const oxlint = join(root, 'node_modules', 'oxlint', 'bin', 'oxlint')
     const { stdout } = spawnSync(process.execPath, [oxlint, '--type-aware', '--format', 'unix'], {
@@ -114,10 +107,7 @@ describe('the linter', { timeout: 60_000 }, () => {
   }
 
   test(`leaves the world to ${openToWorld.join(', ')} and to tests`, () => {
-    for (const path of [
-      ...openToWorld.map((at) => `${at}/world.ts`),
-      'src/storage/world.test.ts',
-    ]) {
+    for (const path of [...openToWorld.map((at) => `${at}/world.ts`), 'src/storage/world.test.ts']) {
       assert.ok(!said.some((line) => line.startsWith(path) && line.includes('no-restricted')))
     }
   })

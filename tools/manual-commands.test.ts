@@ -11,13 +11,11 @@ import { programFor } from '../src/cli/program.ts'
 import { chronikCalls, commandLines, quotedCommands } from './manual-commands.ts'
 
 const root = join(import.meta.dirname, '..')
-const pages = [
-  'README.md',
-  ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`),
-].filter((name) => name.endsWith('.md'))
+const pages = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)].filter((name) =>
+  name.endsWith('.md'),
+)
 /** Prose may name a command or an option without its arguments, or with placeholders. */
-const INCOMPLETE =
-  /missingArgument|MissingArgument|missingMandatory|invalidArgument|^missing the name/
+const INCOMPLETE = /missingArgument|MissingArgument|missingMandatory|invalidArgument|^missing the name/
 
 function disarm(command: Command): void {
   const ignore = (): void => undefined
@@ -34,8 +32,7 @@ async function problemOf(args: readonly string[], isQuoted = false): Promise<str
     return undefined
   } catch (error) {
     if (!(error instanceof CommanderError || error instanceof Failure)) throw error
-    const isExcused =
-      isQuoted && INCOMPLETE.test(error instanceof Failure ? error.message : error.code)
+    const isExcused = isQuoted && INCOMPLETE.test(error instanceof Failure ? error.message : error.code)
     return error.exitCode === 0 || isExcused ? undefined : error.message
   }
 }
@@ -73,7 +70,6 @@ test('a wrong command, option or argument count is found', async () => {
     'echo a | chronik produce orders \\\n  --jason',
     'kubectl exec chronik-0 -- chronik consume orders --to-end',
   ]
-  for (const line of wrong)
-    assert.equal((await problemsIn(`\`\`\`sh\n${line}\n\`\`\``)).length, 1, line)
+  for (const line of wrong) assert.equal((await problemsIn(`\`\`\`sh\n${line}\n\`\`\``)).length, 1, line)
   assert.equal((await problemsIn('Run `chronik topic create`, or `chronik topic make`.')).length, 1)
 })

@@ -11,9 +11,7 @@ export function commandLines(page: string): string[] {
         .map((line) => line.trim())
       if (language === 'sh') return lines.map((line) => line.replace(/\s+# .*/, ''))
       if (language === 'console')
-        return lines
-          .filter((line) => line.startsWith('$ '))
-          .map((line) => line.slice(2).replace(/\s+# .*/, ''))
+        return lines.filter((line) => line.startsWith('$ ')).map((line) => line.slice(2).replace(/\s+# .*/, ''))
       // A block without a language may have a second column that explains the command.
       return language === '' ? lines.map((line) => line.replace(/ {2}.*/, '')) : []
     })

@@ -12,8 +12,7 @@ import { dashboardText } from './dashboard.ts'
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '..', path), 'utf8')
 const rules = read('ops/prometheus/alerts.yaml')
 
-const all = (text: string, pattern: RegExp): string[] =>
-  [...text.matchAll(pattern)].map((match) => match[1] ?? '')
+const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map((match) => match[1] ?? '')
 
 test('every alert leads to a section of docs/alerts.md, and is tested', () => {
   const sections = all(read('docs/alerts.md'), /^## (\w+)$/gm).map((name) => name.toLowerCase())
@@ -33,9 +32,7 @@ test('alerts and dashboard ask for metrics that nodes, backups and links have', 
   const pages = read('docs/metrics.md') + read('docs/backup.md') + read('docs/link.md')
   const known = new Set(all(pages, /^\| `(\w+)`/gm))
   const asked = all(rules + dashboardText(), /\b((?:chronik|process)_\w+)/g)
-  const unknown = asked.filter(
-    (name) => !known.has(name) && !known.has(name.replace(/_(?:bucket|sum|count)$/, '')),
-  )
+  const unknown = asked.filter((name) => !known.has(name) && !known.has(name.replace(/_(?:bucket|sum|count)$/, '')))
   assert.deepEqual(unknown, [])
   assert.ok(new Set(asked).size > 30)
 })
@@ -53,9 +50,7 @@ describe('the systemd unit', () => {
   })
 
   test('sets what the program knows, and lets it wait before it stops', () => {
-    const given = new Map(
-      values('Environment').map((text) => text.split('=', 2) as [string, string]),
-    )
+    const given = new Map(values('Environment').map((text) => text.split('=', 2) as [string, string]))
     given.delete('PATH')
     const known = new Set(settings.map(({ environment }) => environment))
     assert.deepEqual(
@@ -64,10 +59,7 @@ describe('the systemd unit', () => {
     )
     const waitMs = Number(given.get('CHRONIK_STOP_WAIT_MS'))
     assert.ok(waitMs > 0 && waitMs + 2 * STOP_MS_MAX < seconds('TimeoutStopSec') * 1000)
-    assert.ok(
-      seconds('TimeoutStopSec') <= 90,
-      'as long as machines give their services at a shutdown',
-    )
+    assert.ok(seconds('TimeoutStopSec') <= 90, 'as long as machines give their services at a shutdown')
   })
 
   test('allows as many descriptors as connections and segments may take', () => {

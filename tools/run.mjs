@@ -3,15 +3,7 @@
 // to the pinned runtime (the npm package `node`). Signals reach the task, its exit code is passed on.
 
 import { spawn, spawnSync } from 'node:child_process'
-import {
-  existsSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { availableParallelism, constants } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -64,8 +56,7 @@ async function main() {
   await install({ root, pinnedNode, say, fail })
   const program = programs[name]
   if (builtFirst.includes(name)) build()
-  process.exitCode =
-    program === undefined ? await tasks[name](args) : await handOver([program, ...args])
+  process.exitCode = program === undefined ? await tasks[name](args) : await handOver([program, ...args])
 }
 
 // Building
@@ -76,8 +67,7 @@ function filesUnder(directory, wanted) {
   const found = []
   for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(directory, entry.name)
-    if (entry.isDirectory() && entry.name !== 'node_modules')
-      found.push(...filesUnder(path, wanted))
+    if (entry.isDirectory() && entry.name !== 'node_modules') found.push(...filesUnder(path, wanted))
     else if (entry.isFile() && wanted(entry.name)) found.push(path)
   }
   return found.sort()
@@ -99,9 +89,7 @@ function build({ say: aloud = false } = {}) {
     ...filesUnder('src', isSource),
     ...filesUnder('console', (name) => !name.endsWith('.test.ts')),
   ]
-  const stamp = inputs
-    .map((path) => `${path} ${statSync(path).size} ${statSync(path).mtimeMs}\n`)
-    .join('')
+  const stamp = inputs.map((path) => `${path} ${statSync(path).size} ${statSync(path).mtimeMs}\n`).join('')
   const stampFile = join('dist', '.stamp')
   if (existsSync(stampFile) && readFileSync(stampFile, 'utf8') === stamp) {
     if (aloud) say('dist is up to date')
@@ -113,9 +101,7 @@ function build({ say: aloud = false } = {}) {
   const { status } = spawnSync(
     pinnedNode,
     [tool('typescript', 'bin/tsc'), '-p', 'tsconfig.build.json', '--outDir', fresh],
-    {
-      stdio: ['ignore', 2, 2],
-    },
+    { stdio: ['ignore', 2, 2] },
   )
   if (status !== 0 || !bundle(fresh) || !bundleConsole(fresh)) {
     rmSync(fresh, { recursive: true, force: true })
@@ -158,9 +144,7 @@ function testArguments(args) {
     .flatMap((directory) => filesUnder(directory, (name) => name.endsWith('.test.ts')))
     .filter((path) => !path.startsWith(join('test', 'compat')))
     .filter((path) =>
-      wanted.length === 0
-        ? LONG_TESTS.includes(path) === isLong
-        : wanted.some((part) => path.includes(part)),
+      wanted.length === 0 ? LONG_TESTS.includes(path) === isLong : wanted.some((part) => path.includes(part)),
     )
   if (files.length === 0) fail(`no test file matches ${wanted.join(' ')}`)
   const batches = writeBatches(files, join('.cache', 'batches'))
@@ -208,10 +192,7 @@ async function inOrder(steps) {
 
 /** Becomes the pinned runtime with these arguments where the running Node can (execve), else runs it as a child. */
 function handOver(args) {
-  const environment = {
-    ...process.env,
-    PATH: `${join(root, 'node_modules', '.bin')}:${process.env.PATH ?? ''}`,
-  }
+  const environment = { ...process.env, PATH: `${join(root, 'node_modules', '.bin')}:${process.env.PATH ?? ''}` }
   if (typeof process.execve === 'function') {
     process.removeAllListeners('warning')
     process.on('warning', () => {})

@@ -97,9 +97,7 @@ async function work(brokers: string[]): Promise<() => Promise<void>> {
           address: { city: 'Lyon', zip: '69001' },
         }),
       }))
-      await producer.sendBatch({
-        topicMessages: topics.slice(0, 1 + (i % 3)).map((topic) => ({ topic, messages })),
-      })
+      await producer.sendBatch({ topicMessages: topics.slice(0, 1 + (i % 3)).map((topic) => ({ topic, messages })) })
       await sleep(50)
     }
   }

@@ -37,10 +37,7 @@ export function writeBatches(files, directory) {
   const quick = files.filter((file) => !SLOW.test(file) && !ALONE.includes(file))
   const alone = files.filter((file) => ALONE.includes(file))
   const batches = [
-    ...chunks(
-      slow,
-      Math.min(SLOW_BATCH_FILES, Math.ceil(slow.length / SLOW_BATCHES_MIN) || 1),
-    ).reverse(),
+    ...chunks(slow, Math.min(SLOW_BATCH_FILES, Math.ceil(slow.length / SLOW_BATCHES_MIN) || 1)).reverse(),
     ...chunks(quick, BATCH_FILES),
     ...chunks(alone, 1),
   ]
@@ -58,7 +55,5 @@ export function writeBatches(files, directory) {
 
 /** Neighbours stay together, because they use the same modules. */
 function chunks(files, size) {
-  return Array.from({ length: Math.ceil(files.length / size) }, (_, i) =>
-    files.slice(i * size, (i + 1) * size),
-  )
+  return Array.from({ length: Math.ceil(files.length / size) }, (_, i) => files.slice(i * size, (i + 1) * size))
 }

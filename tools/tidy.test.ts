@@ -17,10 +17,7 @@ const isPicture = /\.(png|svg)$/
 /** What the repository holds or is about to: files known to git and new ones that it does not ignore. */
 function repositoryFiles(): SourceFile[] {
   const listed = existsSync(join(root, '.git'))
-    ? execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], {
-        cwd: root,
-        encoding: 'utf8',
-      })
+    ? execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard'], { cwd: root, encoding: 'utf8' })
     : execFileSync('find', ['.', '-type', 'f', ...outsideOf('node_modules', 'dist', '.cache')], {
         cwd: root,
         encoding: 'utf8',
@@ -31,10 +28,7 @@ function repositoryFiles(): SourceFile[] {
     .filter((path) => path !== '' && !path.includes('fixtures/'))
     .filter((path) => isText.test(path) || isPicture.test(path))
     .filter((path) => existsSync(join(root, path)))
-    .map((path) => ({
-      path,
-      text: isPicture.test(path) ? '' : readFileSync(join(root, path), 'utf8'),
-    }))
+    .map((path) => ({ path, text: isPicture.test(path) ? '' : readFileSync(join(root, path), 'utf8') }))
 }
 
 const outsideOf = (...folders: readonly string[]): string[] =>
@@ -60,10 +54,7 @@ describe('the repository', () => {
 
 test('the console has sound types: it is bundled without a look at them', () => {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc')
-  const { status, stdout } = spawnSync(process.execPath, [tsc, '-p', 'console'], {
-    cwd: root,
-    encoding: 'utf8',
-  })
+  const { status, stdout } = spawnSync(process.execPath, [tsc, '-p', 'console'], { cwd: root, encoding: 'utf8' })
   assert.equal(status, 0, stdout)
 })
 
@@ -91,10 +82,7 @@ const canaries: Readonly<Record<string, readonly SourceFile[]>> = {
   'machine-paths': [{ path: 'src/base/x.ts', text: `const a = '${['/ho', 'me/me'].join('')}'` }],
   'registry-hosts': [
     { path: '.npmrc', text: ['regis', 'try=https://example.org'].join('') },
-    {
-      path: 'package-lock.json',
-      text: ['"resolved": "https://regis', 'try.example.org/a"'].join(''),
-    },
+    { path: 'package-lock.json', text: ['"resolved": "https://regis', 'try.example.org/a"'].join('') },
   ],
   suppressions: [{ path: 'src/base/x.ts', text: ['// @ts-', 'ignore'].join('') }],
   'module-state': [
@@ -127,9 +115,7 @@ const canaries: Readonly<Record<string, readonly SourceFile[]>> = {
       text: '{"packages":{"node_modules/a":{"optionalDependencies":{"a-linux-x64":"1.2.3"}}}}',
     },
   ],
-  licences: [
-    { path: 'package-lock.json', text: '{"packages":{"node_modules/a":{"license":"GPL-3.0"}}}' },
-  ],
+  licences: [{ path: 'package-lock.json', text: '{"packages":{"node_modules/a":{"license":"GPL-3.0"}}}' }],
 }
 
 describe('canaries', () => {

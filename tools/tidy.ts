@@ -27,7 +27,7 @@ export interface Rule {
   check(files: readonly SourceFile[]): Problem[]
 }
 
-/** Code is formatted to 100 columns; comments and long strings may go on to this. */
+/** Code is formatted to 120 columns; comments and long strings may go on to this. */
 export const columnsMax = 140
 export const linesMax = 500
 
@@ -53,9 +53,7 @@ function lineRule(
         .flatMap((file) =>
           file.text.split('\n').flatMap((line, i) => {
             const detail = complain(line, file.path)
-            return detail === undefined
-              ? []
-              : [{ rule: name, path: file.path, line: i + 1, detail }]
+            return detail === undefined ? [] : [{ rule: name, path: file.path, line: i + 1, detail }]
           }),
         ),
   }
@@ -87,33 +85,17 @@ const layers: Rule = {
       .flatMap((file) => {
         const room = roomOf(file.path)
         if (room === undefined || !rooms.includes(room)) {
-          return [
-            {
-              rule: 'layers',
-              path: file.path,
-              line: 0,
-              detail: 'lies in no room of tools/layers.ts',
-            },
-          ]
+          return [{ rule: 'layers', path: file.path, line: 0, detail: 'lies in no room of tools/layers.ts' }]
         }
         return importsOf(file.text).flatMap(({ specifier, line }) => {
           if (!specifier.startsWith('.')) return []
           const target = normalize(join(dirname(file.path), specifier))
           const other = roomOf(target)
           if (other === undefined) {
-            return [
-              {
-                rule: 'layers',
-                path: file.path,
-                line,
-                detail: `reaches outside src: ${specifier}`,
-              },
-            ]
+            return [{ rule: 'layers', path: file.path, line, detail: `reaches outside src: ${specifier}` }]
           }
           if (other === room || mayImport(room).includes(other)) return []
-          return [
-            { rule: 'layers', path: file.path, line, detail: `${room} may not import ${other}` },
-          ]
+          return [{ rule: 'layers', path: file.path, line, detail: `${room} may not import ${other}` }]
         })
       }),
 }
@@ -125,10 +107,7 @@ const sharedWithBrowsers: readonly string[] = [
   'src/admin/api-path.ts',
 ]
 /** The shapes of the HTTP API, of which types alone may be imported: nothing of the server gets into the page. */
-const typesForBrowsers: readonly string[] = [
-  'src/admin/api/operation.ts',
-  'src/admin/api/operations.ts',
-]
+const typesForBrowsers: readonly string[] = ['src/admin/api/operation.ts', 'src/admin/api/operations.ts']
 
 const browser: Rule = {
   name: 'browser',
@@ -162,9 +141,7 @@ const fileHead: Rule = {
       .flatMap((file) => {
         const first = file.text.replace(/^#!.*\n/, '').trimStart()
         if (first.startsWith('//') || first.startsWith('/*')) return []
-        return [
-          { rule: 'file-head', path: file.path, line: 1, detail: 'does not open with a comment' },
-        ]
+        return [{ rule: 'file-head', path: file.path, line: 1, detail: 'does not open with a comment' }]
       }),
 }
 
@@ -177,14 +154,7 @@ const fileLength: Rule = {
       .flatMap((file) => {
         const lines = file.text.split('\n').length - 1
         if (lines <= linesMax) return []
-        return [
-          {
-            rule: 'file-length',
-            path: file.path,
-            line: 0,
-            detail: `${lines} lines, at most ${linesMax}`,
-          },
-        ]
+        return [{ rule: 'file-length', path: file.path, line: 0, detail: `${lines} lines, at most ${linesMax}` }]
       }),
 }
 
@@ -193,9 +163,7 @@ const columns = lineRule('columns', 'lines can be read side by side', isCode, (l
 )
 
 // Put together from parts, so that this file passes its own rule.
-const unfinished = new RegExp(
-  `\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK'].join('|')})\\b`,
-)
+const unfinished = new RegExp(`\\b(${['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK'].join('|')})\\b`)
 const finished = lineRule(
   'finished',
   'what is merged is finished, or is not there',
@@ -214,8 +182,7 @@ const machinePaths = lineRule(
 )
 
 const registryHost = new RegExp(
-  `https?://[^\\s/'"]*(${['regis' + 'try', 'arti' + 'factory', 'ne' + 'xus'].join('|')})|^\\s*regis` +
-    'try\\s*=',
+  `https?://[^\\s/'"]*(${['regis' + 'try', 'arti' + 'factory', 'ne' + 'xus'].join('|')})|^\\s*regis` + 'try\\s*=',
 )
 const registryHosts = lineRule(
   'registry-hosts',
@@ -224,9 +191,7 @@ const registryHosts = lineRule(
   (line) => registryHost.exec(line)?.[0],
 )
 
-const suppressed = new RegExp(
-  `@ts-(${['ig' + 'nore', 'no' + 'check', 'expect-' + 'error'].join('|')})`,
-)
+const suppressed = new RegExp(`@ts-(${['ig' + 'nore', 'no' + 'check', 'expect-' + 'error'].join('|')})`)
 const suppressions = lineRule(
   'suppressions',
   'types are not switched off',
@@ -259,14 +224,7 @@ const barrels: Rule = {
         const at = file.text.search(/^export \*/m)
         if (at >= 0) {
           const line = file.text.slice(0, at).split('\n').length
-          return [
-            {
-              rule: 'barrels',
-              path: file.path,
-              line,
-              detail: 'exports everything of another file',
-            },
-          ]
+          return [{ rule: 'barrels', path: file.path, line, detail: 'exports everything of another file' }]
         }
         if (!file.path.endsWith('/index.ts')) return []
         return [{ rule: 'barrels', path: file.path, line: 0, detail: 'an index file' }]
@@ -283,8 +241,7 @@ const namesOnce: Rule = {
     const owners = new Map<string, string[]>()
     for (const { path, text } of files) {
       if (!isSource(path) || isTest(path) || path.includes('/testing/')) continue
-      const declaration =
-        /^export (?:async |abstract )*(?:class|const|enum|function\*?|interface|type) (\w+)/gm
+      const declaration = /^export (?:async |abstract )*(?:class|const|enum|function\*?|interface|type) (\w+)/gm
       for (const name of new Set([...text.matchAll(declaration)].map((match) => match[1] ?? ''))) {
         owners.set(name, [...(owners.get(name) ?? []), path])
       }
@@ -310,11 +267,7 @@ const docPaths: Rule = {
     return files
       .filter(({ path }) => path.endsWith('.md') && path !== 'CHANGELOG.md')
       .flatMap(({ path, text }) =>
-        [
-          ...text.matchAll(
-            /`((?:src|console|tools|test|verify|bench|docs|bin)\/[\w./-]*)`|\]\(([\w][\w./-]*)\)/g,
-          ),
-        ]
+        [...text.matchAll(/`((?:src|console|tools|test|verify|bench|docs|bin)\/[\w./-]*)`|\]\(([\w][\w./-]*)\)/g)]
           .map((match) => match[1] ?? normalize(join(dirname(path), match[2] ?? '')))
           .filter((named) => !exists(named))
           .map((named) => ({ rule: 'doc-paths', path, line: 0, detail: `there is no ${named}` })),
@@ -359,10 +312,7 @@ const declared: Rule = {
       .flatMap((file) =>
         importsOf(file.text)
           .filter(({ specifier }) => !/^(\.|node:)/.test(specifier))
-          .filter(
-            ({ specifier }) =>
-              !names.some((name) => specifier === name || specifier.startsWith(`${name}/`)),
-          )
+          .filter(({ specifier }) => !names.some((name) => specifier === name || specifier.startsWith(`${name}/`)))
           .map(({ specifier, line }) => ({
             rule: 'declared',
             path: file.path,

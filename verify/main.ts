@@ -37,10 +37,7 @@ const textOf = (command: Command): string =>
     return `npm run ${task}${more && ' -- '}`
   })
 
-const stepOf = (part: Part, command: Command): Step => ({
-  suite: part.name,
-  command: textOf(command),
-})
+const stepOf = (part: Part, command: Command): Step => ({ suite: part.name, command: textOf(command) })
 
 const report = new ReportFile({
   root: ROOT,

@@ -49,10 +49,7 @@ export const PARTS: readonly Part[] = [
       [
         'env',
         'EXHAUSTIVE_TESTS=1',
-        ...task(
-          'test',
-          'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide-',
-        ),
+        ...task('test', 'accepted-loss commands/scaling key-store protocol/fuzz fetch-set copied-batches server/wide-'),
       ],
     ],
     sample: [],
@@ -89,18 +86,12 @@ export const PARTS: readonly Part[] = [
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
-    sample: [
-      task('sim', '--mode operators --seeds 100 --minutes 0.4'),
-      ['node', 'verify/sim/operators/finds-bugs.ts'],
-    ],
+    sample: [task('sim', '--mode operators --seeds 100 --minutes 0.4'), ['node', 'verify/sim/operators/finds-bugs.ts']],
   },
   {
     name: 'transactions',
     what: 'exactly-once processing under zombies, late requests and failovers in the simulation',
-    full: [
-      task('sim', '--mode transactions --seeds 1000'),
-      task('sim', '--mode transactions --bugs'),
-    ],
+    full: [task('sim', '--mode transactions --seeds 1000'), task('sim', '--mode transactions --bugs')],
     sample: [task('sim', '--mode transactions --seeds 100 --minutes 0.4')],
   },
   {
@@ -123,10 +114,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
-    full: [
-      task('sim', '--mode registry --seeds 1000'),
-      ['node', 'verify/sim/registry/finds-bugs.ts'],
-    ],
+    full: [task('sim', '--mode registry --seeds 1000'), ['node', 'verify/sim/registry/finds-bugs.ts']],
     sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
   },
   {
@@ -151,11 +139,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'link',
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
-    full: [
-      task('sim', '--mode link --seeds 500'),
-      task('sim', '--mode link --bugs --nodes 1'),
-      LINK_CASES,
-    ],
+    full: [task('sim', '--mode link --seeds 500'), task('sim', '--mode link --bugs --nodes 1'), LINK_CASES],
     sample: [task('sim', '--mode link --seeds 100 --minutes 0.2'), LINK_CASES],
   },
   {
@@ -167,10 +151,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'storage',
     what: 'the storage engine under simulated kills and power cuts; random histories of tiered topics',
-    full: [
-      task('fuzz', '--seeds 10000 --jobs 2'),
-      ['env', 'HISTORY_SEEDS=60', ...task('test', 'histor')],
-    ],
+    full: [task('fuzz', '--seeds 10000 --jobs 2'), ['env', 'HISTORY_SEEDS=60', ...task('test', 'histor')]],
     sample: [task('fuzz', '--seeds 300 --jobs 2')],
   },
   {
@@ -194,9 +175,7 @@ export const PARTS: readonly Part[] = [
       'prometheus quickstart manual installs',
       'console',
     ].map((suites) => task('compat', suites)),
-    sample: [
-      task('compat', 'kcat confluent kafka-python kafkajs java tools groups acls quotas manual'),
-    ],
+    sample: [task('compat', 'kcat confluent kafka-python kafkajs java tools groups acls quotas manual')],
   },
   {
     name: 'failures',
@@ -223,11 +202,7 @@ export const PARTS: readonly Part[] = [
       chaos('exactly-once --repeat 10 --seed 4'),
       task('chaos-bugs'),
     ],
-    sample: [
-      chaos('mixed --minutes 0.5 --seed 1'),
-      chaos('disaster --seed 3'),
-      chaos('exactly-once --seed 4'),
-    ],
+    sample: [chaos('mixed --minutes 0.5 --seed 1'), chaos('disaster --seed 3'), chaos('exactly-once --seed 4')],
   },
   {
     name: 'package',
@@ -241,12 +216,7 @@ export const PARTS: readonly Part[] = [
     full: [['node', 'test/helm/run.ts']],
     sample: [['node', 'test/helm/run.ts']],
   },
-  {
-    name: 'image',
-    what: 'the container image builds and runs (Debian, root)',
-    full: [task('image')],
-    sample: [],
-  },
+  { name: 'image', what: 'the container image builds and runs (Debian, root)', full: [task('image')], sample: [] },
   {
     name: 'kubernetes',
     what: 'the Helm chart on a real Kubernetes: rollouts, scaling, shards, a link, drained and lost machines (Linux, root)',
@@ -269,10 +239,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'mutants',
     what: 'the tests notice a seeded sample of 150 mutations of storage and Raft',
-    full: [
-      task('mutants', '--target storage --sample 30'),
-      task('mutants', '--target raft --sample 120'),
-    ],
+    full: [task('mutants', '--target storage --sample 30'), task('mutants', '--target raft --sample 120')],
     sample: [],
   },
 ]

@@ -169,8 +169,7 @@ export class KeyedLoad {
       sessionId = response.sessionId
       this.#result.fetches++
       moved = []
-      for (const { partitionIndex, errorCode, records } of response.responses[0]?.partitions ??
-        []) {
+      for (const { partitionIndex, errorCode, records } of response.responses[0]?.partitions ?? []) {
         throwIfError(errorCode, 'Fetch')
         const count = Math.floor((records?.length ?? 0) / batchBytes) * this.#options.records
         if (count > 0) moved.push(partitionIndex)

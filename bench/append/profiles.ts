@@ -51,11 +51,7 @@ function print(samples: readonly Sample[]): void {
   printTop(samples, FUNCTIONS_SHOWN, (f) => `${f.functionName} ${fileOf(f)}:${f.lineNumber + 1}`)
 }
 
-function printTop(
-  samples: readonly Sample[],
-  count: number,
-  nameOf: (frame: Runtime.CallFrame) => string,
-): void {
+function printTop(samples: readonly Sample[], count: number, nameOf: (frame: Runtime.CallFrame) => string): void {
   const sum = (some: readonly Sample[]): number => some.reduce((all, [, one]) => all + one, 0)
   const total = sum(samples)
   const lines = [...Map.groupBy(samples, ([frame]) => nameOf(frame))]

@@ -2,13 +2,7 @@
 
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs'
 import path from 'node:path'
-import {
-  buildGoProgram,
-  builtFrom,
-  cacheDirectory,
-  kafkaLibraries,
-  provide,
-} from '../../test/compat/install.ts'
+import { buildGoProgram, builtFrom, cacheDirectory, kafkaLibraries, provide } from '../../test/compat/install.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 
 /** The path of the program. */

@@ -19,10 +19,7 @@ export async function startJavaClient(
   jvmFlags: readonly string[] = [],
 ): Promise<JavaClient> {
   const command = ['-Xmx512M', ...jvmFlags, '-cp', await compiledJava(), name, ...args.map(String)]
-  const child = spawn('java', command, {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: TIMEOUT_MS,
-  })
+  const child = spawn('java', command, { stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT_MS })
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   return {
     lineStarting: async (start) => {

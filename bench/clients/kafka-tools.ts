@@ -22,8 +22,7 @@ const classPath = ['-cp', path.join(kafkaLibraries, '*')]
 const SILENT_SECONDS_MAX = 60
 const perf = 'org.apache.kafka.tools.ProducerPerformance'
 
-const configOf = ({ config }: MeasuredAccess): string[] =>
-  config === undefined ? [] : ['--command-config', config]
+const configOf = ({ config }: MeasuredAccess): string[] => (config === undefined ? [] : ['--command-config', config])
 
 function producing(what: Produce, records: number): string[] {
   const { access, topic, recordBytes, settings } = what
@@ -51,11 +50,7 @@ export async function produceFor(what: Produce, seconds: number): Promise<void> 
   if (reports === 0) throw new Error('ProducerPerformance sent nothing')
 }
 
-export async function producerPerformance(
-  what: Produce,
-  records: number,
-  timeoutMs: number,
-): Promise<void> {
+export async function producerPerformance(what: Produce, records: number, timeoutMs: number): Promise<void> {
   const { stdout, stderr } = await runOk('java', producing(what, records), { timeoutMs })
   // It goes on after records that failed, and only complains.
   if (!stdout.includes(`${records} records sent`) || /exception/i.test(stderr)) {
@@ -73,22 +68,13 @@ export async function consumerPerformance(
   const where = ['--bootstrap-server', access.bootstrap, '--topic', topic, '--hide-header']
   const { stdout } = await runOk(
     'java',
-    [
-      ...tool,
-      ...where,
-      ...configOf(access),
-      '--num-records',
-      String(records),
-      '--timeout',
-      '20000',
-    ],
+    [...tool, ...where, ...configOf(access), '--num-records', String(records), '--timeout', '20000'],
     { timeoutMs },
   )
   // start, end, MB, MB/s, records, records/s, ms of joining, ms of fetching, …
   const fields = (stdout.toString().trim().split('\n').at(-1) ?? '').split(', ')
   const read = Number(fields[4])
-  if (!(read >= records))
-    throw new Error(`of ${records} acknowledged records only ${read} are read`)
+  if (!(read >= records)) throw new Error(`of ${records} acknowledged records only ${read} are read`)
   return (read * recordBytes) / 1000 / Number(fields[7])
 }
 

@@ -20,15 +20,7 @@ export async function startProducer(load: {
   let line = Promise.withResolvers<string>()
   const program = new LineProgram({
     name: 'the producer',
-    command: [
-      'java',
-      '-Xmx512M',
-      '-XX:TieredStopAtLevel=1',
-      '-cp',
-      await compiledJava(),
-      'Phases',
-      ...args,
-    ],
+    command: ['java', '-Xmx512M', '-XX:TieredStopAtLevel=1', '-cp', await compiledJava(), 'Phases', ...args],
     onLine: (text) => line.resolve(text),
     onFailure: failed.reject,
   })

@@ -5,12 +5,7 @@ import { addAccessRules } from '../../src/client/admin-access.ts'
 import { setPassword } from '../../src/client/admin-users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { randomText } from '../../src/env/node/random-text.ts'
-import {
-  ALL_OPERATIONS,
-  PatternType,
-  Permission,
-  WILDCARD,
-} from '../../src/security/access-rule.ts'
+import { ALL_OPERATIONS, PatternType, Permission, WILDCARD } from '../../src/security/access-rule.ts'
 import { AclResource } from '../../src/security/rights.ts'
 import { NODE_FILE, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
 

@@ -38,8 +38,7 @@ const asKafkaComes = (settings: readonly string[]): Pick<System, 'configuration'
   make: (place) => new KafkaProcesses({ ...place, settings }),
 })
 
-const securedListeners = ({ portBase }: Place): string =>
-  `SASL_SSL://127.0.0.1:${securedPort(portBase)}`
+const securedListeners = ({ portBase }: Place): string => `SASL_SSL://127.0.0.1:${securedPort(portBase)}`
 
 const asKafkaSecured = (settings: readonly string[]): Omit<System, 'title'> => ({
   configuration: ['as without security, plus TLS, SASL/SCRAM-SHA-512 and ACLs for clients'],
@@ -71,16 +70,11 @@ export const systems = {
     configuration: ['the previous release, in its default configuration'],
     make: (place) => new ClusterProcesses({ ...place, checkout: releasedBuild(RELEASE_0_2) }),
   },
-  'kafka-flush': {
-    title: 'Kafka with fsync',
-    ...asKafkaComes(SYNCS_EACH),
-  },
+  'kafka-flush': { title: 'Kafka with fsync', ...asKafkaComes(SYNCS_EACH) },
   kafka: { title: 'default Kafka', ...asKafkaComes([]) },
   'chronik-secured': {
     title: 'Chronik, secured',
-    configuration: [
-      'clients use TLS, authenticate with SASL/SCRAM-SHA-512, and are authorized by ACLs',
-    ],
+    configuration: ['clients use TLS, authenticate with SASL/SCRAM-SHA-512, and are authorized by ACLs'],
     secured: true,
     make: (place) =>
       new ClusterProcesses({
@@ -91,10 +85,7 @@ export const systems = {
         ],
       }),
   },
-  'kafka-flush-secured': {
-    title: 'Kafka with fsync, secured',
-    ...asKafkaSecured(SYNCS_EACH),
-  },
+  'kafka-flush-secured': { title: 'Kafka with fsync, secured', ...asKafkaSecured(SYNCS_EACH) },
   'kafka-secured': { title: 'default Kafka, secured', ...asKafkaSecured([]) },
 } satisfies Record<string, System>
 

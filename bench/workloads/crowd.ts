@@ -17,9 +17,7 @@ export const crowd: Workload = {
     await stage.createTopic('crowd', MEMBERS)
     const program = await compiled('members')
     const args = [stage.bootstrap, 'crowd', String(MEMBERS)]
-    const { result, costs } = await stage.measured(() =>
-      runOk(program, args, { timeoutMs: MS_MAX }),
-    )
+    const { result, costs } = await stage.measured(() => runOk(program, args, { timeoutMs: MS_MAX }))
     const times = JSON.parse(result.stdout.toString()) as { joinMs: number; rebalanceMs: number }
     return { joinMs: times.joinMs, rebalanceMs: times.rebalanceMs, ...costs }
   },

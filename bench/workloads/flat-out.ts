@@ -14,10 +14,7 @@ interface FlatOut extends Pick<Workload, 'name' | 'what' | 'quick' | 'headline'>
 }
 
 /** `measured` counts the acknowledgements during the measurement, and `acknowledged` all of them. */
-type Produced = Record<
-  'recordsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999Ms' | 'measured' | 'acknowledged',
-  number
->
+type Produced = Record<'recordsPerSecond' | 'p50Ms' | 'p99Ms' | 'p999Ms' | 'measured' | 'acknowledged', number>
 
 /** In its first seconds, the client's compiler takes half a core. */
 const WARMUP_FACTOR = 2.5
@@ -89,15 +86,9 @@ async function runFlatOut(stage: Stage, kind: FlatOut): Promise<Figures> {
   ])
   await client.lineStarting('measuring')
   const { costs } = await stage.measured(() => client.lineStarting('measured'))
-  const { measured, acknowledged, ...result } = JSON.parse(
-    await client.lineStarting('{'),
-  ) as Produced
+  const { measured, acknowledged, ...result } = JSON.parse(await client.lineStarting('{')) as Produced
   await client.ended()
-  const readMegabytesPerSecond = await consumerPerformance(
-    { access, topic, recordBytes },
-    acknowledged,
-    READ_MS_MAX,
-  )
+  const readMegabytesPerSecond = await consumerPerformance({ access, topic, recordBytes }, acknowledged, READ_MS_MAX)
   return {
     ...result,
     megabytesPerSecond: (result.recordsPerSecond * recordBytes) / 1e6,

@@ -17,8 +17,7 @@ export const transactions: Workload = {
   what: `a transactional producer commits every 100 ms: 100-byte records, ${PARTITIONS} partitions, a read_committed consumer`,
   nodes: 3,
   headline: 'recordsPerSecond',
-  run: (stage) =>
-    measure(stage, { main: 'Transactions', partitions: PARTITIONS, size: PARTITIONS }),
+  run: (stage) => measure(stage, { main: 'Transactions', partitions: PARTITIONS, size: PARTITIONS }),
 }
 
 export const queue: Workload = {
@@ -43,9 +42,7 @@ async function measure(stage: Stage, { main, partitions, size }: JavaProgram): P
   const { warmupSeconds, seconds } = stage.options
   const numbers = [size, warmupSeconds, seconds, STEADY_RECORDS_PER_SECOND].map(String)
   const args = ['-Xmx512M', '-cp', classPath, main, stage.bootstrap, TOPIC, ...numbers]
-  const { result, costs } = await stage.measured(() =>
-    runOk('java', args, { timeoutMs: TIMEOUT_MS }),
-  )
+  const { result, costs } = await stage.measured(() => runOk('java', args, { timeoutMs: TIMEOUT_MS }))
   const lastLine = result.stdout.toString().trim().split('\n').at(-1) ?? ''
   const { records, ...figures } = JSON.parse(lastLine) as Figures & { readonly records: number }
   return { ...figures, ...stage.perRecord(costs, records) }

@@ -20,9 +20,7 @@ export function oneByOne(nodes: Nodes): Workload {
       const what = { access: stage.access, topic: 'bench', recordBytes: RECORD_BYTES }
       // The tool has no warm-up of its own.
       await endToEndLatency(what, options.warmupSeconds * RECORDS_PER_SECOND)
-      const { result, costs } = await stage.measured(() =>
-        endToEndLatency(what, options.seconds * RECORDS_PER_SECOND),
-      )
+      const { result, costs } = await stage.measured(() => endToEndLatency(what, options.seconds * RECORDS_PER_SECOND))
       return { ...result, ...costs }
     },
   }

@@ -24,9 +24,7 @@ export const reading: readonly Workload[] = [
       const { topic, records, recordBytes } = await fill(stage)
       dropPageCache()
       const where = { access: stage.access, topic, recordBytes }
-      const { result, costs } = await stage.measured(() =>
-        consumerPerformance(where, records, READ_MS_MAX),
-      )
+      const { result, costs } = await stage.measured(() => consumerPerformance(where, records, READ_MS_MAX))
       return { readMegabytesPerSecond: result, ...costs, ...stage.perRecord(costs, records) }
     },
   },

@@ -77,12 +77,7 @@ export class Api {
 
   /** Reads from the schema registry. */
   async registry<T>(path: string, query: Values, signal: AbortSignal): Promise<T> {
-    const answer = await this.#fetch(
-      'GET',
-      withQuery(REGISTRY_PATH + path, query),
-      undefined,
-      signal,
-    )
+    const answer = await this.#fetch('GET', withQuery(REGISTRY_PATH + path, query), undefined, signal)
     return (await answer.json()) as T
   }
 
@@ -91,12 +86,7 @@ export class Api {
     return this.#fetch(method, API_PATH + target, body, signal)
   }
 
-  async #fetch(
-    method: Method,
-    url: string,
-    body: unknown,
-    signal: AbortSignal | undefined,
-  ): Promise<Response> {
+  async #fetch(method: Method, url: string, body: unknown, signal: AbortSignal | undefined): Promise<Response> {
     const headers: Record<string, string> = { [CONSOLE_HEADER]: '1' }
     if (this.#token !== null) headers['authorization'] = `Bearer ${this.#token}`
     if (method !== 'GET') headers['content-type'] = 'application/json'
@@ -132,10 +122,7 @@ async function refusalOf(answer: Response): Promise<ApiError> {
 const NO_SEGMENTS: readonly string[] = ['', '.', '..']
 
 /** The path with the values that it names, and the other ones. */
-export function filled(
-  path: PathOf<Method>,
-  values: Values,
-): { readonly target: string; readonly others: Values } {
+export function filled(path: PathOf<Method>, values: Values): { readonly target: string; readonly others: Values } {
   let target: string = path
   const others: Record<string, unknown> = {}
   const query = new URLSearchParams()

@@ -19,9 +19,7 @@ export class EventStreamParser {
           .filter((line) => line.startsWith(`${field}:`))
           .map((line) => line.slice(field.length + 1).replace(/^ /, ''))
       const data = valuesOf('data')
-      return data.length === 0
-        ? []
-        : [{ event: valuesOf('event')[0] ?? 'message', data: data.join('\n') }]
+      return data.length === 0 ? [] : [{ event: valuesOf('event')[0] ?? 'message', data: data.join('\n') }]
     })
   }
 }

@@ -9,11 +9,7 @@ export interface SchemaVersion {
   /** Absent: Avro. */
   readonly schemaType?: 'AVRO' | 'PROTOBUF' | 'JSON'
   readonly schema: string
-  readonly references?: readonly {
-    readonly name: string
-    readonly subject: string
-    readonly version: number
-  }[]
+  readonly references?: readonly { readonly name: string; readonly subject: string; readonly version: number }[]
   /** When it was registered, in milliseconds. */
   readonly ts?: number
 }

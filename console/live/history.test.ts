@@ -38,10 +38,7 @@ const produced = ({ producedBytes }: UpStats): number => producedBytes
 
 test('an even flow is a flat line, however it was sampled', () => {
   const uneven = [100, 103, 107, 108, 116, 120].map((second) => sample(second, second * 50))
-  assert.deepEqual(rates(of(...uneven), [1], produced), {
-    times: [105, 110, 115, 120],
-    lines: [[50, 50, 50, 50]],
-  })
+  assert.deepEqual(rates(of(...uneven), [1], produced), { times: [105, 110, 115, 120], lines: [[50, 50, 50, 50]] })
 })
 
 test('a restart and a silence leave a gap', () => {
@@ -74,9 +71,6 @@ test('samples are kept as long as asked, and a node that is down has no newest o
     [150_000, 200_000],
   )
   assert.equal(latest(after, 1)?.producedBytes, 7)
-  assert.equal(
-    latest(withSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1),
-    undefined,
-  )
+  assert.equal(latest(withSamples(after, [{ nodeId: 1, atMs: 202_000, up: false }], 60), 1), undefined)
   assert.deepEqual(rates(new Map(), [1], produced), { times: [], lines: [[]] })
 })

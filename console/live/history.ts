@@ -21,11 +21,7 @@ export function withHistory({ nodes }: StatsHistory): History {
   return new Map(nodes.map(({ nodeId, samples }) => [nodeId, samples]))
 }
 
-export function withSamples(
-  history: History,
-  samples: readonly NodeStats[],
-  keepSeconds: number,
-): History {
+export function withSamples(history: History, samples: readonly NodeStats[], keepSeconds: number): History {
   const next = new Map(history)
   for (const sample of samples) {
     const oldestMs = sample.atMs - keepSeconds * 1000
@@ -42,11 +38,7 @@ export function latest(history: History, nodeId: number): UpStats | undefined {
 }
 
 /** How fast a counter grows each second, one line for each of the nodes. */
-export function rates(
-  history: History,
-  nodes: readonly number[],
-  counter: (sample: UpStats) => number,
-): Curves {
+export function rates(history: History, nodes: readonly number[], counter: (sample: UpStats) => number): Curves {
   return curves(history, nodes, (samples, second) => {
     const before = countAt(samples, second - STEP_SECONDS, counter)
     const after = countAt(samples, second, counter)
@@ -57,17 +49,12 @@ export function rates(
 }
 
 /** A value that each sample has by itself, such as a latency: the largest of all nodes, one line for each of `values`. */
-export function largest(
-  history: History,
-  values: readonly ((sample: UpStats) => number | null)[],
-): Curves {
+export function largest(history: History, values: readonly ((sample: UpStats) => number | null)[]): Curves {
   const nodes = [...history.keys()]
   const lines = values.map((value) => {
     const each = curves(history, nodes, (samples, second) => {
       const sample = samples.findLast(({ atMs }) => atMs <= second * 1000)
-      return sample?.up === true && second * 1000 - sample.atMs < GAP_SECONDS_MAX * 1000
-        ? value(sample)
-        : null
+      return sample?.up === true && second * 1000 - sample.atMs < GAP_SECONDS_MAX * 1000 ? value(sample) : null
     })
     return each.times.map((_, i) => {
       const known = each.lines.flatMap((line) => line[i] ?? [])
@@ -108,11 +95,7 @@ function times(history: History): number[] {
 }
 
 /** The count at a moment between two samples, taken as growing evenly. */
-function countAt(
-  samples: readonly NodeStats[],
-  second: number,
-  counter: (sample: UpStats) => number,
-): number | null {
+function countAt(samples: readonly NodeStats[], second: number, counter: (sample: UpStats) => number): number | null {
   const ms = second * 1000
   const index = firstAtOrAfter(samples, ms)
   const after = samples[index]

@@ -30,10 +30,7 @@ export function useKeys(views: readonly KeyedView[], showHelp: () => void): void
 }
 
 function isTyping(target: EventTarget | null): boolean {
-  return (
-    target instanceof HTMLElement &&
-    target.matches('input:not([type=radio], [type=checkbox]), textarea, select')
-  )
+  return target instanceof HTMLElement && target.matches('input:not([type=radio], [type=checkbox]), textarea, select')
 }
 
 function focusSearch(event: KeyboardEvent): void {

@@ -24,9 +24,6 @@ export class Lags {
 
   curvesOf(id: string): Curves {
     const points = this.points.value.get(id) ?? []
-    return {
-      times: points.map(({ atMs }) => atMs / 1000),
-      lines: [points.map(({ lag }) => lag)],
-    }
+    return { times: points.map(({ atMs }) => atMs / 1000), lines: [points.map(({ lag }) => lag)] }
   }
 }

@@ -113,10 +113,7 @@ export class Live {
 }
 
 /** An event that is counted comes again with the same id. */
-function merged(
-  before: readonly ClusterEvent[],
-  after: readonly ClusterEvent[],
-): readonly ClusterEvent[] {
+function merged(before: readonly ClusterEvent[], after: readonly ClusterEvent[]): readonly ClusterEvent[] {
   const byId = new Map([...before, ...after].map((event) => [event.id, event]))
   return [...byId.values()].sort((a, b) => a.atMs - b.atMs).slice(-EVENTS_KEPT)
 }

@@ -19,10 +19,7 @@ export async function moveOn(cluster: ClusterStatus | undefined): Promise<void> 
 async function firstToAnswer(addresses: readonly string[]): Promise<string | undefined> {
   const asked = addresses.map(async (address) => {
     // What it says is not for pages of other nodes; that it answers is enough.
-    await fetch(`${location.protocol}//${address}/livez`, {
-      mode: 'no-cors',
-      signal: AbortSignal.timeout(LOOK_MS_MAX),
-    })
+    await fetch(`${location.protocol}//${address}/livez`, { mode: 'no-cors', signal: AbortSignal.timeout(LOOK_MS_MAX) })
     return address
   })
   try {

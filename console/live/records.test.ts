@@ -43,8 +43,7 @@ function reader(some: Partial<Search>, pages: readonly Partial<RecordPage>[]) {
 
 const page = (...numbers: number[]) => ({ records: numbers.map(record), atEnd: true })
 
-const offsets = ({ state }: RecordReader): number[] =>
-  state.value.records.map(({ offset }) => offset)
+const offsets = ({ state }: RecordReader): number[] => state.value.records.map(({ offset }) => offset)
 
 test('a filter goes on until something is found', async () => {
   const pages = [{ next: '0:10' }, { next: '0:20' }, { next: '0:30', records: [record(25)] }]

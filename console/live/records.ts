@@ -8,14 +8,7 @@ import { readTime } from '../words/when.ts'
 import { Cell } from './cell.ts'
 
 /** Named as in the API and in the page's address. */
-export const RECORD_FILTERS = [
-  'key',
-  'contains',
-  'headerKey',
-  'headerValue',
-  'jsonPath',
-  'jsonValue',
-] as const
+export const RECORD_FILTERS = ['key', 'contains', 'headerKey', 'headerValue', 'jsonPath', 'jsonValue'] as const
 
 /** An empty filter is not applied. */
 export interface Search extends Readonly<Record<(typeof RECORD_FILTERS)[number], string>> {
@@ -154,10 +147,7 @@ export class RecordReader {
       const page = await this.#ask({ ...start, limit: PAGE_ROWS })
       this.#next = page.next
       this.#count(page)
-      this.#change({
-        records: [...this.state.value.records, ...page.records],
-        hasMore: !page.atEnd,
-      })
+      this.#change({ records: [...this.state.value.records, ...page.records], hasMore: !page.atEnd })
       if (page.atEnd || page.records.length > 0) return
     }
   }

@@ -12,8 +12,5 @@ test('a link leads to the name that it was made of', () => {
 })
 
 test('an address typed by hand is taken as it stands', () => {
-  assert.deepEqual(routeOf('#/groups/100%/?a=b?c'), {
-    path: ['groups', '100%'],
-    query: { a: 'b?c' },
-  })
+  assert.deepEqual(routeOf('#/groups/100%/?a=b?c'), { path: ['groups', '100%'], query: { a: 'b?c' } })
 })

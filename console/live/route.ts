@@ -32,10 +32,7 @@ export function routeOf(hash: string): Route {
   }
 }
 
-export function href(
-  path: readonly string[],
-  query: Readonly<Record<string, string>> = {},
-): string {
+export function href(path: readonly string[], query: Readonly<Record<string, string>> = {}): string {
   const given = Object.entries(query).filter(([, value]) => value !== '')
   const tail = given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`
   return `#/${path.map(segmentOf).join('/')}${tail}`
@@ -56,10 +53,7 @@ export function useRoute(): Route {
  * Changes a search or a filter of the view at `path`, without a new step in the browser's history. The caller may be late: the rest
  * stays as the address has it now, and nothing happens where the reader has left the view.
  */
-export function changeQuery(
-  path: readonly string[],
-  changed: Readonly<Record<string, string>>,
-): void {
+export function changeQuery(path: readonly string[], changed: Readonly<Record<string, string>>): void {
   const now = routeOf(location.hash)
   if (path.some((part, i) => part !== now.path[i])) return
   history.replaceState(null, '', href(now.path, { ...now.query, ...changed }))

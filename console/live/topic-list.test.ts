@@ -29,8 +29,7 @@ async function listed(count: number) {
 }
 
 test('few topics are there with one question', async () => {
-  for (const count of [0, 1, 100])
-    assert.deepEqual(await listed(count), { early: [], questions: 1 })
+  for (const count of [0, 1, 100]) assert.deepEqual(await listed(count), { early: [], questions: 1 })
 })
 
 test('of many, the first are shown while the others come', async () => {

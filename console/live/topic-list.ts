@@ -38,11 +38,7 @@ export async function allTopics(
   return { rows, next }
 }
 
-export async function someTopics(
-  api: Asking,
-  query: Query,
-  signal: AbortSignal,
-): Promise<TopicList> {
+export async function someTopics(api: Asking, query: Query, signal: AbortSignal): Promise<TopicList> {
   const asked = { limit: FIRST_ROWS, ...query }
   const { topics, next } = await api.get('/topics', asked, signal)
   return { rows: topics, next }

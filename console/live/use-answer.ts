@@ -14,11 +14,7 @@ export interface Answer<T> {
 }
 
 /** What it has already may be given to `meanwhile`, to be shown where there is nothing yet. */
-export type Question<T> = (
-  api: Api,
-  signal: AbortSignal,
-  meanwhile: (data: T) => void,
-) => Promise<T>
+export type Question<T> = (api: Api, signal: AbortSignal, meanwhile: (data: T) => void) => Promise<T>
 
 /** `key` names the question: with another one, the former answer goes. Without `everyMs` it is asked once. */
 export function useAnswer<T>(key: string, question: Question<T>, everyMs?: number): Answer<T> {
@@ -34,9 +30,7 @@ export function useAnswer<T>(key: string, question: Question<T>, everyMs?: numbe
     let timer: number | undefined
     const meanwhile = (data: T): void => {
       if (gone.signal.aborted) return
-      setState((before) =>
-        before.key === key && before.data !== undefined ? before : { key, data },
-      )
+      setState((before) => (before.key === key && before.data !== undefined ? before : { key, data }))
     }
     const ask = async (): Promise<void> => {
       if (!document.hidden) {
@@ -65,8 +59,6 @@ async function settled<T>(promise: Promise<T>): Promise<{ data: T } | { error: A
     return { data: await promise }
   } catch (error) {
     if (error instanceof ApiError) return { error }
-    return {
-      error: new ApiError(0, 'OTHER', error instanceof Error ? error.message : String(error)),
-    }
+    return { error: new ApiError(0, 'OTHER', error instanceof Error ? error.message : String(error)) }
   }
 }

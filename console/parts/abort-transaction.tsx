@@ -15,10 +15,7 @@ export function AbortTransaction(props: {
   const { api, done } = useApp()
   const name = visibleName(transactionalId)
   const act = async (): Promise<void> => {
-    await api.send('POST', '/transactions/{transactionalId}/abort', {
-      transactionalId,
-      startTimeMs: startTimeMs ?? 0,
-    })
+    await api.send('POST', '/transactions/{transactionalId}/abort', { transactionalId, startTimeMs: startTimeMs ?? 0 })
     done.say(`Aborted the transaction of ${name}.`)
     props.onDone()
   }
@@ -32,16 +29,16 @@ export function AbortTransaction(props: {
       onClose={props.onClose}
     >
       <p>
-        Its messages in every partition and the consumer offsets that it carries are discarded.
-        Consumers with <code>read_committed</code> skip them and continue. This cannot be undone.
+        Its messages in every partition and the consumer offsets that it carries are discarded. Consumers with{' '}
+        <code>read_committed</code> skip them and continue. This cannot be undone.
       </p>
       <p>
-        The producer is fenced: if it is still running, it gets a fatal error and must be restarted.
-        A Flink job loses these messages for good if a completed checkpoint includes them.
+        The producer is fenced: if it is still running, it gets a fatal error and must be restarted. A Flink job loses
+        these messages for good if a completed checkpoint includes them.
       </p>
       <p>
-        If you wait instead, the transaction times out{' '}
-        {leftMs > 0 ? `in ${duration(leftMs)}` : 'at any moment'}, unless its producer ends it.
+        If you wait instead, the transaction times out {leftMs > 0 ? `in ${duration(leftMs)}` : 'at any moment'}, unless
+        its producer ends it.
       </p>
     </FormDialog>
   )

@@ -4,13 +4,7 @@ import { useState } from 'preact/hooks'
 import { type Api, ApiError, invalidInput } from '../api/client.ts'
 import type { Acl } from '../api/types.ts'
 import { useApp } from '../live/app.ts'
-import {
-  ACL_RESOURCES,
-  aclKey,
-  aclLabel,
-  aclSentence,
-  CLUSTER_RESOURCE_NAME,
-} from '../words/acl.ts'
+import { ACL_RESOURCES, aclKey, aclLabel, aclSentence, CLUSTER_RESOURCE_NAME } from '../words/acl.ts'
 import { many } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
@@ -22,23 +16,13 @@ interface DialogProps {
 
 type AclForm = Omit<Acl, 'operation'>
 
-const BLANK = {
-  host: '*',
-  permission: 'allow',
-  resource: 'topic',
-  name: '',
-  prefix: false,
-} as const
+const BLANK = { host: '*', permission: 'allow', resource: 'topic', name: '', prefix: false } as const
 
 /** Without an `existing` ACL, it creates new ones, at first for `principal`. */
-export function AclDialog(
-  props: DialogProps & { readonly existing: Acl | undefined; readonly principal: string },
-) {
+export function AclDialog(props: DialogProps & { readonly existing: Acl | undefined; readonly principal: string }) {
   const { existing, onChanged, onClose } = props
   const { api, done } = useApp()
-  const [form, setForm] = useState<AclForm>(
-    existing ?? { ...BLANK, principal: props.principal || 'User:' },
-  )
+  const [form, setForm] = useState<AclForm>(existing ?? { ...BLANK, principal: props.principal || 'User:' })
   const [operations, setOperations] = useState(existing === undefined ? [] : [existing.operation])
   const change = (next: AclForm): void => {
     setForm(next)
@@ -46,10 +30,8 @@ export function AclDialog(
     setOperations(operations.filter((one) => ACL_RESOURCES[next.resource].operations.includes(one)))
   }
   const act = async (): Promise<void> => {
-    if (form.principal === 'User:')
-      throw invalidInput('Add the user name to the principal: User:alice.')
-    const pattern =
-      form.resource === 'cluster' ? { name: CLUSTER_RESOURCE_NAME, prefix: false } : {}
+    if (form.principal === 'User:') throw invalidInput('Add the user name to the principal: User:alice.')
+    const pattern = form.resource === 'cluster' ? { name: CLUSTER_RESOURCE_NAME, prefix: false } : {}
     const acls = operations.map((operation) => ({ ...form, ...pattern, operation }))
     await replace(api, existing, acls).finally(onChanged)
     done.say(existing === undefined ? `Created ${many(acls.length, 'ACL')}.` : 'Changed the ACL.')
@@ -69,13 +51,7 @@ export function AclDialog(
   )
 }
 
-function AclFields({
-  form,
-  setForm,
-}: {
-  readonly form: AclForm
-  readonly setForm: (form: AclForm) => void
-}) {
+function AclFields({ form, setForm }: { readonly form: AclForm; readonly setForm: (form: AclForm) => void }) {
   const textInput = (field: 'principal' | 'name' | 'host') => (
     <input
       required
@@ -95,9 +71,7 @@ function AclFields({
       <Field label="Permission">
         <select
           value={form.permission}
-          onChange={(event) =>
-            setForm({ ...form, permission: event.currentTarget.value as Acl['permission'] })
-          }
+          onChange={(event) => setForm({ ...form, permission: event.currentTarget.value as Acl['permission'] })}
         >
           <option value="allow">Allow</option>
           <option value="deny">Deny</option>
@@ -106,9 +80,7 @@ function AclFields({
       <Field label="Resource type">
         <select
           value={form.resource}
-          onChange={(event) =>
-            setForm({ ...form, resource: event.currentTarget.value as Acl['resource'] })
-          }
+          onChange={(event) => setForm({ ...form, resource: event.currentTarget.value as Acl['resource'] })}
         >
           {Object.entries(ACL_RESOURCES).map(([resource, { label }]) => (
             <option key={resource} value={resource}>
@@ -125,9 +97,7 @@ function AclFields({
           <Field label="Pattern">
             <select
               value={form.prefix ? 'prefixed' : 'literal'}
-              onChange={(event) =>
-                setForm({ ...form, prefix: event.currentTarget.value === 'prefixed' })
-              }
+              onChange={(event) => setForm({ ...form, prefix: event.currentTarget.value === 'prefixed' })}
             >
               <option value="literal">Literal: exactly this name</option>
               <option value="prefixed">Prefixed: names that start with it</option>
@@ -146,11 +116,7 @@ function OperationChoice(props: {
 }) {
   const { resource, chosen, onChange } = props
   // An existing ACL may hold an operation that is never checked on its resource type.
-  const offered = new Set<Acl['operation']>([
-    'all',
-    ...ACL_RESOURCES[resource].operations,
-    ...chosen,
-  ])
+  const offered = new Set<Acl['operation']>(['all', ...ACL_RESOURCES[resource].operations, ...chosen])
   return (
     <fieldset class="options">
       <legend>Operations</legend>

@@ -36,9 +36,7 @@ export function Chart(props: ChartProps) {
     if (element === null) return undefined
     const made = new uPlot(optionsOf(element, lines, format, setAt), dataOf(curves), element)
     plot.current = made
-    const sized = new ResizeObserver(() =>
-      made.setSize({ width: element.clientWidth, height: HEIGHT }),
-    )
+    const sized = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }))
     sized.observe(element)
     return () => {
       sized.disconnect()
@@ -59,12 +57,7 @@ export function Chart(props: ChartProps) {
         </span>
         <strong>{props.now}</strong>
       </figcaption>
-      <div
-        class="plot"
-        ref={place}
-        role="img"
-        aria-label={`${title} over the last minutes; now ${props.now}`}
-      >
+      <div class="plot" ref={place} role="img" aria-label={`${title} over the last minutes; now ${props.now}`}>
         {!known && <span class="no-data">No data yet</span>}
       </div>
       <div class="legend" aria-hidden="true">
@@ -96,10 +89,7 @@ function useThemeChange(changed: () => void): void {
 /** A single moment would be drawn as the beginning of a day, so an empty one goes before it. */
 function dataOf({ times, lines }: Curves): uPlot.AlignedData {
   const before = times.length === 1 ? [(times[0] ?? 0) - 1] : []
-  return [
-    [...before, ...times],
-    ...lines.map((line): (number | null)[] => [...before.map(() => null), ...line]),
-  ]
+  return [[...before, ...times], ...lines.map((line): (number | null)[] => [...before.map(() => null), ...line])]
 }
 
 function optionsOf(
@@ -109,21 +99,12 @@ function optionsOf(
   onCursor: (index: number | null) => void,
 ): uPlot.Options {
   const colour = (name: string): string => colourOf(element, name)
-  const axis = {
-    stroke: colour('axis'),
-    font: '11px system-ui, sans-serif',
-    ticks: { show: false },
-  }
+  const axis = { stroke: colour('axis'), font: '11px system-ui, sans-serif', ticks: { show: false } }
   return {
     width: element.clientWidth,
     height: HEIGHT,
     legend: { show: false },
-    cursor: {
-      y: false,
-      points: { size: 6 },
-      drag: { x: false, y: false },
-      sync: { key: 'chronik' },
-    },
+    cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false }, sync: { key: 'chronik' } },
     scales: {
       x: { range: (_, from, to) => timeRange(from, to) },
       y: { range: ({ data: [times, ...values] }) => [0, topOf([...times], values)] },
@@ -139,13 +120,7 @@ function optionsOf(
       })),
     ],
     axes: [
-      {
-        ...axis,
-        grid: { show: false },
-        space: 70,
-        size: 24,
-        values: timeLabels,
-      },
+      { ...axis, grid: { show: false }, space: 70, size: 24, values: timeLabels },
       {
         ...axis,
         grid: { stroke: colour('grid'), width: 1 },

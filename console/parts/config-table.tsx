@@ -32,11 +32,7 @@ export function ConfigTable(props: {
       <div class="tools">
         <Search label="Find a config by name or description" value={search} onChange={setSearch} />
         <label class="check">
-          <input
-            type="checkbox"
-            checked={changed}
-            onChange={(event) => setChanged(event.currentTarget.checked)}
-          />
+          <input type="checkbox" checked={changed} onChange={(event) => setChanged(event.currentTarget.checked)} />
           Hide defaults
         </label>
       </div>
@@ -48,9 +44,7 @@ export function ConfigTable(props: {
           ))}
         </ul>
       )}
-      {editing && (
-        <Edit config={editing} change={props.change} onClose={() => setEditing(undefined)} />
-      )}
+      {editing && <Edit config={editing} change={props.change} onClose={() => setEditing(undefined)} />}
     </>
   )
 }
@@ -109,11 +103,7 @@ function Edit(props: {
       </Field>
       {(source === 'dynamic' || source === 'topic' || source === 'group') && (
         <label class="check">
-          <input
-            type="checkbox"
-            checked={reset}
-            onChange={(event) => setReset(event.currentTarget.checked)}
-          />
+          <input type="checkbox" checked={reset} onChange={(event) => setReset(event.currentTarget.checked)} />
           Remove this override
         </label>
       )}

@@ -81,13 +81,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }) {
           onInput={(event) => setReplicas(event.currentTarget.value)}
         />
       </Field>
-      <Pairs
-        noun="config"
-        title="Configs"
-        pairs={configs}
-        suggestions={COMMON_CONFIGS}
-        onChange={setConfigs}
-      />
+      <Pairs noun="config" title="Configs" pairs={configs} suggestions={COMMON_CONFIGS} onChange={setConfigs} />
     </FormDialog>
   )
 }

@@ -4,10 +4,7 @@ import type { RecordRow } from '../api/types.ts'
 import { href } from '../live/route.ts'
 import { Name } from './name.tsx'
 
-export function SchemaNote(props: {
-  readonly label: string
-  readonly decoded: RecordRow['valueDecoded']
-}) {
+export function SchemaNote(props: { readonly label: string; readonly decoded: RecordRow['valueDecoded'] }) {
   if (props.decoded === undefined) return null
   const { id, guid, format, type, subject, version, message, warning, error } = props.decoded
   return (

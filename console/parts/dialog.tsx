@@ -13,12 +13,7 @@ export function Dialog(props: {
   const dialog = useRef<HTMLDialogElement>(null)
   useEffect(() => dialog.current?.showModal(), [])
   return (
-    <dialog
-      ref={dialog}
-      class={props.wide === true ? 'wide' : ''}
-      aria-label={props.title}
-      onClose={props.onClose}
-    >
+    <dialog ref={dialog} class={props.wide === true ? 'wide' : ''} aria-label={props.title} onClose={props.onClose}>
       <h2>{props.title}</h2>
       {props.children}
     </dialog>
@@ -81,11 +76,7 @@ export function FormDialog(props: {
   )
 }
 
-export function Field(props: {
-  readonly label: string
-  readonly help?: string
-  readonly children: ComponentChildren
-}) {
+export function Field(props: { readonly label: string; readonly help?: string; readonly children: ComponentChildren }) {
   return (
     <label class="field">
       <span>{props.label}</span>

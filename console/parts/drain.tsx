@@ -19,9 +19,7 @@ export function Drain({ node }: { readonly node: NodeStatus }) {
   const name = title.toLowerCase()
   const act = async (): Promise<void> => {
     await api.send('POST', '/cluster/drain', { node: nodeId, undo: draining })
-    done.say(
-      draining ? `${title} can lead partitions again.` : `Leaderships are moving off ${name}.`,
-    )
+    done.say(draining ? `${title} can lead partitions again.` : `Leaderships are moving off ${name}.`)
   }
   return (
     <>
@@ -36,9 +34,7 @@ export function Drain({ node }: { readonly node: NodeStatus }) {
           act={act}
           onClose={() => setAsking(false)}
         >
-          <p>
-            {draining ? 'It gradually regains the leadership of its preferred partitions.' : WHAT}
-          </p>
+          <p>{draining ? 'It gradually regains the leadership of its preferred partitions.' : WHAT}</p>
         </FormDialog>
       )}
     </>

@@ -11,24 +11,15 @@ const formats = [
 ]
 
 /** `records` are saved in their order. */
-export function ExportRecords(props: {
-  readonly topic: string
-  readonly records: readonly RecordRow[]
-}) {
+export function ExportRecords(props: { readonly topic: string; readonly records: readonly RecordRow[] }) {
   const { topic, records } = props
   const [isRaw, setRaw] = useState(false)
-  const hasDecoded = records.some(
-    (one) => (one.keyDecoded?.json ?? one.valueDecoded?.json) !== undefined,
-  )
+  const hasDecoded = records.some((one) => (one.keyDecoded?.json ?? one.valueDecoded?.json) !== undefined)
   return (
     <span class="export">
       {hasDecoded && (
         <label class="check">
-          <input
-            type="checkbox"
-            checked={isRaw}
-            onChange={(event) => setRaw(event.currentTarget.checked)}
-          />
+          <input type="checkbox" checked={isRaw} onChange={(event) => setRaw(event.currentTarget.checked)} />
           Export raw bytes
         </label>
       )}

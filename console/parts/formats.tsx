@@ -1,10 +1,6 @@
 // Selects how keys and values are read that one of Kafka's standard serializers wrote.
 
-import {
-  formatsOfSize,
-  PRIMITIVE_FORMATS,
-  type PrimitiveFormat,
-} from '../../src/base/primitive-formats.ts'
+import { formatsOfSize, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../../src/base/primitive-formats.ts'
 import type { RecordRow } from '../api/types.ts'
 import type { Search } from '../live/records.ts'
 

@@ -22,9 +22,7 @@ export function GroupConfigs(props: { readonly id: string; readonly type: 'consu
   return (
     <Panel title="Configuration">
       <Loaded answer={configs}>
-        {(data) => (
-          <ConfigTable configs={data.configs.filter(({ name }) => applies(name))} change={change} />
-        )}
+        {(data) => <ConfigTable configs={data.configs.filter(({ name }) => applies(name))} change={change} />}
       </Loaded>
     </Panel>
   )

@@ -20,17 +20,8 @@ const columns: readonly Column<GroupRow>[] = [
     ),
   },
   { title: 'Type', value: ({ type }) => (type === 'share' ? 'share (queue)' : type) },
-  {
-    title: 'State',
-    value: ({ state }) => state,
-    show: ({ state }) => <GroupState state={state} />,
-  },
-  {
-    title: 'Members',
-    value: ({ members }) => members,
-    show: ({ members }) => count(members),
-    number: true,
-  },
+  { title: 'State', value: ({ state }) => state, show: ({ state }) => <GroupState state={state} /> },
+  { title: 'Members', value: ({ members }) => members, show: ({ members }) => count(members), number: true },
   {
     title: 'Lag',
     value: ({ lag }) => lag,
@@ -63,18 +54,10 @@ export function GroupTable(props: {
   return (
     <>
       {!complete && (
-        <Caveat>
-          This list is incomplete: a group coordinator is unavailable, so its groups are missing.
-        </Caveat>
+        <Caveat>This list is incomplete: a group coordinator is unavailable, so its groups are missing.</Caveat>
       )}
       {groups.length > 0 && (
-        <SortedTable
-          label="Consumer groups"
-          columns={columns}
-          rows={groups}
-          keyOf={({ id }) => id}
-          first={search}
-        />
+        <SortedTable label="Consumer groups" columns={columns} rows={groups} keyOf={({ id }) => id} first={search} />
       )}
       {groups.length === 0 && complete && none}
     </>

@@ -62,11 +62,7 @@ export function HeldBackPanel({ topic }: { readonly topic: string }) {
         </Panel>
       )}
       {aborting && (
-        <AbortTransaction
-          transaction={aborting}
-          onDone={answer.again}
-          onClose={() => setAborting(undefined)}
-        />
+        <AbortTransaction transaction={aborting} onDone={answer.again} onClose={() => setAborting(undefined)} />
       )}
     </>
   )
@@ -84,8 +80,7 @@ export function HeldBackNotice(props: { readonly topic: string; readonly partiti
       {held.length === 1
         ? `An open transaction holds back partition ${first.partition} from offset ${count(first.lastStableOffset)} on.`
         : `Open transactions hold back ${many(held.length, 'partition')}.`}{' '}
-      Later messages are not shown yet.{' '}
-      <a href={href(['topics', props.topic])}>See what holds them back</a>
+      Later messages are not shown yet. <a href={href(['topics', props.topic])}>See what holds them back</a>
     </Caveat>
   )
 }
@@ -125,9 +120,6 @@ function columns(onAbort: (one: TransactionRow) => void): readonly Column<HeldPa
       show: (p) => count(p.highWatermark - p.lastStableOffset),
       number: true,
     },
-    {
-      title: 'Actions',
-      show: (p) => <AbortButton transaction={p.transaction} onAbort={onAbort} />,
-    },
+    { title: 'Actions', show: (p) => <AbortButton transaction={p.transaction} onAbort={onAbort} /> },
   ]
 }

@@ -3,10 +3,7 @@
 import type { KeyedView } from '../live/keys.ts'
 import { Dialog } from './dialog.tsx'
 
-export function Help(props: {
-  readonly views: readonly KeyedView[]
-  readonly onClose: () => void
-}) {
+export function Help(props: { readonly views: readonly KeyedView[]; readonly onClose: () => void }) {
   const keys = [
     ...props.views.map(({ key, name }) => ({ keys: ['g', key], does: `Go to ${name}` })),
     { keys: ['/'], does: 'Search on this page' },

@@ -60,9 +60,7 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
           </p>
         )}
         {way !== undefined && !isSecureContext && (
-          <p class="problem">
-            This page does not use TLS, so your credentials are sent unencrypted.
-          </p>
+          <p class="problem">This page does not use TLS, so your credentials are sent unencrypted.</p>
         )}
         {way === 'password' && (
           <Field label="User" help="The same user name as for SASL.">
@@ -74,9 +72,7 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
             />
           </Field>
         )}
-        {way !== undefined && (
-          <Secret isToken={way === 'token'} value={secret} set={setSecret} key={way} />
-        )}
+        {way !== undefined && <Secret isToken={way === 'token'} value={secret} set={setSecret} key={way} />}
         <footer>
           {other !== undefined && (
             <button type="button" onClick={() => setWay(other)}>
@@ -99,11 +95,7 @@ export function LoginDialog({ onClose }: { readonly onClose?: () => void }) {
   )
 }
 
-function Secret(props: {
-  readonly isToken: boolean
-  readonly value: string
-  readonly set: (value: string) => void
-}) {
+function Secret(props: { readonly isToken: boolean; readonly value: string; readonly set: (value: string) => void }) {
   const help = props.isToken
     ? 'The token is in the file named by http.token.file on the node. This tab keeps it until you close it.'
     : 'You stay logged in to this node for several hours, or until you log out.'

@@ -10,13 +10,7 @@ import { Drain } from './drain.tsx'
 import { Icon } from './icons.tsx'
 
 /** The cards of all nodes, grouped by machine if there are shards. */
-export function NodeCards({
-  cluster,
-  isStale,
-}: {
-  readonly cluster: ClusterStatus
-  readonly isStale: boolean
-}) {
+export function NodeCards({ cluster, isStale }: { readonly cluster: ClusterStatus; readonly isStale: boolean }) {
   const cards = (nodes: readonly NodeStatus[]) => (
     <div class={isStale ? 'nodes old' : 'nodes'}>
       {nodes.map((node) => (
@@ -54,8 +48,7 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
   const cpu = rates(history, [node.nodeId], ({ cpuSeconds }) => cpuSeconds).lines[0]?.at(-1)
   const state = node.up ? (node.draining ? 'draining' : 'up') : 'down'
   const isSupervised =
-    node.machine !== undefined &&
-    cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
+    node.machine !== undefined && cluster.nodes.some(({ machine, up }) => up && machine === node.machine)
   return (
     <article class={`node ${state}`} aria-label={`Node ${node.nodeId}`}>
       <header>
@@ -72,23 +65,16 @@ function NodeCard(props: { readonly node: NodeStatus; readonly cluster: ClusterS
         {!controls && cluster.nodes.some(({ role }) => role === 'learner') && (
           <span class="badge">metadata {node.role}</span>
         )}
-        {node.leaving === true && (
-          <span class="badge behind">leaving, {many(node.replicas, 'replica')} left</span>
-        )}
-        {node.behind > 0 && (
-          <span class="badge behind">{many(node.behind, 'replica')} out of sync</span>
-        )}
+        {node.leaving === true && <span class="badge behind">leaving, {many(node.replicas, 'replica')} left</span>}
+        {node.behind > 0 && <span class="badge behind">{many(node.behind, 'replica')} out of sync</span>}
         {cluster.nodeId === node.nodeId && <span class="badge">serves this page</span>}
-        {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && (
-          <Drain node={node} />
-        )}
+        {node.machine === undefined && cluster.nodes.length > 1 && (node.up || node.draining) && <Drain node={node} />}
       </div>
       <Share part={node.leaders} of={cluster.partitions.total} />
       {node.up && stats !== undefined && <Figures stats={stats} cpu={cpu} />}
       {!node.up && node.leaving !== true && (
         <p class="quiet">
-          {isSupervised ? 'Its supervisor restarts it' : 'Restart it'}; its replicas catch up
-          automatically.
+          {isSupervised ? 'Its supervisor restarts it' : 'Restart it'}; its replicas catch up automatically.
         </p>
       )}
     </article>

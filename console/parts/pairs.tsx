@@ -26,24 +26,16 @@ export function Pairs(props: {
             list={`${noun}-names`}
             spellcheck={false}
             value={pair.key}
-            onInput={(event) =>
-              onChange(pairs.with(i, { ...pair, key: event.currentTarget.value }))
-            }
+            onInput={(event) => onChange(pairs.with(i, { ...pair, key: event.currentTarget.value }))}
           />
           <input
             aria-label={`Value of ${noun} ${i + 1}`}
             placeholder="Value"
             spellcheck={false}
             value={pair.value}
-            onInput={(event) =>
-              onChange(pairs.with(i, { ...pair, value: event.currentTarget.value }))
-            }
+            onInput={(event) => onChange(pairs.with(i, { ...pair, value: event.currentTarget.value }))}
           />
-          <button
-            type="button"
-            aria-label={`Remove ${noun} ${i + 1}`}
-            onClick={() => onChange(pairs.toSpliced(i, 1))}
-          >
+          <button type="button" aria-label={`Remove ${noun} ${i + 1}`} onClick={() => onChange(pairs.toSpliced(i, 1))}>
             Remove
           </button>
         </div>

@@ -10,15 +10,9 @@ export function PartitionSelect(props: {
   readonly onChange: (value: string) => void
 }) {
   const { topic: name, none, value, onChange } = props
-  const topic = useAnswer(`topic ${name}`, (api, signal) =>
-    api.get('/topics/{name}', { name }, signal),
-  )
+  const topic = useAnswer(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal))
   return (
-    <select
-      aria-label="Partition"
-      value={value}
-      onChange={(event) => onChange(event.currentTarget.value)}
-    >
+    <select aria-label="Partition" value={value} onChange={(event) => onChange(event.currentTarget.value)}>
       <option value="">{none}</option>
       {Array.from({ length: topic.data?.partitions ?? 0 }, (_, i) => (
         <option key={i} value={String(i)}>

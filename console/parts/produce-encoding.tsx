@@ -39,11 +39,8 @@ interface Encodings {
 export function useEncodings(search: Search): Encodings {
   const { topic } = search
   const [chosen, setChosen] = useState<{ readonly [P in Part]?: Encoding }>({})
-  const { data: expected, error } = useAnswer(`expected ${topic}`, (api, signal) =>
-    expectedOf(api, topic, signal),
-  )
-  const of = (part: Part): Encoding =>
-    chosen[part] ?? defaultEncoding(search, part, expected?.[part])
+  const { data: expected, error } = useAnswer(`expected ${topic}`, (api, signal) => expectedOf(api, topic, signal))
+  const of = (part: Part): Encoding => chosen[part] ?? defaultEncoding(search, part, expected?.[part])
   return {
     isReady: (expected ?? error) !== undefined,
     expected,
@@ -82,26 +79,18 @@ export function EncodingFields(props: {
   )
 }
 
-async function expectedOf(
-  api: Api,
-  topic: string,
-  gone: AbortSignal,
-): Promise<Readonly<Record<Part, Expected>>> {
+async function expectedOf(api: Api, topic: string, gone: AbortSignal): Promise<Readonly<Record<Part, Expected>>> {
   const signal = AbortSignal.any([gone, AbortSignal.timeout(LOOKUP_MS_MAX)])
   const unknown = (error: unknown): undefined => {
     if (!(error instanceof ApiError) && !signal.aborted) throw error
   }
   const [subjects, page] = await Promise.all([
     api.registry<string[]>('/subjects', { subjectPrefix: `${topic}-` }, signal).catch(unknown),
-    api
-      .get('/topics/{name}/records', { name: topic, latest: SAMPLE, decode: 'true' }, signal)
-      .catch(unknown),
+    api.get('/topics/{name}/records', { name: topic, latest: SAMPLE, decode: 'true' }, signal).catch(unknown),
   ])
   const records = page?.records ?? []
   const of = (part: Part): Expected => {
-    const newest = records
-      .map((one) => one[`${part}Decoded`])
-      .findLast((one) => one?.json !== undefined)
+    const newest = records.map((one) => one[`${part}Decoded`]).findLast((one) => one?.json !== undefined)
     return {
       subject: subjects?.find((name) => name === `${topic}-${part}`) ?? newest?.subject,
       message: newest?.message,
@@ -133,10 +122,7 @@ function EncodingField(props: {
   const { part, expected, value, onChange } = props
   return (
     <Field label={`${PART_NAMES[part]} encoding`}>
-      <select
-        value={value}
-        onChange={(event) => onChange(formatOf(event.currentTarget.value) || 'schema')}
-      >
+      <select value={value} onChange={(event) => onChange(formatOf(event.currentTarget.value) || 'schema')}>
         {expected?.subject !== undefined && (
           <option value="schema">
             JSON, with the schema {expected.subject}
@@ -164,8 +150,7 @@ function EncodingWarning(props: {
   if (subject !== undefined) {
     return (
       <Caveat>
-        This topic's {part}s have the schema {subject}. Its consumers may fail on a {part} that is
-        written without it.
+        This topic's {part}s have the schema {subject}. Its consumers may fail on a {part} that is written without it.
       </Caveat>
     )
   }

@@ -35,9 +35,7 @@ export function Produce(props: {
       headers,
       ...encodings.requestFields,
     })
-    done.say(
-      [`Produced to partition ${partition} at offset ${offset}.`, ...warnings].join(' Warning: '),
-    )
+    done.say([`Produced to partition ${partition} at offset ${offset}.`, ...warnings].join(' Warning: '))
     onWritten()
   }
   return (
@@ -62,17 +60,10 @@ export function Produce(props: {
       </Field>
       <EncodingFields encodings={encodings} given={{ key: key !== '', value: !isTombstone }} />
       <label class="check">
-        <input
-          type="checkbox"
-          checked={isTombstone}
-          onChange={(event) => setTombstone(event.currentTarget.checked)}
-        />
+        <input type="checkbox" checked={isTombstone} onChange={(event) => setTombstone(event.currentTarget.checked)} />
         Tombstone (null): deletes the key in a compacted topic
       </label>
-      <Field
-        label="Partition"
-        help="Automatic partitioning sends messages with the same key to the same partition."
-      >
+      <Field label="Partition" help="Automatic partitioning sends messages with the same key to the same partition.">
         <PartitionSelect topic={topic} none="Automatic" value={chosen} onChange={setChosen} />
       </Field>
       <Pairs noun="header" title="Headers" pairs={headers} onChange={setHeaders} />

@@ -30,15 +30,12 @@ export function QueueTotals({ queue }: { readonly queue: QueueFigures }) {
         ))}
       </dl>
       {deadLetterError !== null && (
-        <Caveat>
-          Messages are waiting for dead letters that cannot be written: {deadLetterError}
-        </Caveat>
+        <Caveat>Messages are waiting for dead letters that cannot be written: {deadLetterError}</Caveat>
       )}
       {dropped > 0 && (
         <Caveat>
-          {many(dropped, 'message was', 'messages were')} archived without a dead letter. Failed
-          messages go to a dead-letter topic only while{' '}
-          <code>errors.deadletterqueue.topic.name</code> is set.
+          {many(dropped, 'message was', 'messages were')} archived without a dead letter. Failed messages go to a
+          dead-letter topic only while <code>errors.deadletterqueue.topic.name</code> is set.
         </Caveat>
       )}
     </>

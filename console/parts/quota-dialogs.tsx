@@ -22,11 +22,7 @@ const SCOPES: Readonly<Record<string, readonly EntityType[]>> = {
 }
 
 /** Without an `existing` row, it also asks for the entity. */
-export function QuotaDialog({
-  existing,
-  onDone,
-  onClose,
-}: DialogProps & { readonly existing: QuotaRow | undefined }) {
+export function QuotaDialog({ existing, onDone, onClose }: DialogProps & { readonly existing: QuotaRow | undefined }) {
   const { api, done } = useApp()
   const [entity, setEntity] = useState<Entity>(existing?.entity ?? { user: '' })
   const [typed, setTyped] = useState<Readonly<Record<string, string>>>({})
@@ -70,13 +66,7 @@ export function QuotaDialog({
   )
 }
 
-function EntityChoice({
-  entity,
-  onChange,
-}: {
-  readonly entity: Entity
-  readonly onChange: (entity: Entity) => void
-}) {
+function EntityChoice({ entity, onChange }: { readonly entity: Entity; readonly onChange: (entity: Entity) => void }) {
   const [scope, setScope] = useState('User')
   const choose = (chosen: string): void => {
     setScope(chosen)
@@ -106,9 +96,7 @@ function EntityChoice({
             <input
               type="checkbox"
               checked={entity[type] === null}
-              onChange={(event) =>
-                onChange({ ...entity, [type]: event.currentTarget.checked ? null : '' })
-              }
+              onChange={(event) => onChange({ ...entity, [type]: event.currentTarget.checked ? null : '' })}
             />
             Default: every {ENTITY_NOUNS[type]} that has no quota of its own
           </label>
@@ -135,10 +123,7 @@ export function DeleteQuotas({ row, onDone, onClose }: DialogProps & { readonly 
       act={act}
       onClose={onClose}
     >
-      <p>
-        These clients then fall back to a less specific quota, or are not throttled if there is
-        none.
-      </p>
+      <p>These clients then fall back to a less specific quota, or are not throttled if there is none.</p>
     </FormDialog>
   )
 }

@@ -72,9 +72,7 @@ function Row({ move }: { readonly move: Move }) {
         <meter min={0} max={Math.max(1, move.bytes)} value={move.bytesCopied} aria-label="Copied" />
         {bytes(move.bytesCopied)} of {bytes(move.bytes)}
       </td>
-      <td class="number">
-        {secondsRemaining === null ? UNKNOWN : duration(secondsRemaining * 1000)}
-      </td>
+      <td class="number">{secondsRemaining === null ? UNKNOWN : duration(secondsRemaining * 1000)}</td>
       <td>{obstacle === null ? state : <span class="badge behind">blocked: {obstacle}</span>}</td>
     </tr>
   )

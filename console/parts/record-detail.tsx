@@ -47,12 +47,7 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
           <legend class="hidden">Show as</legend>
           {forms.map(([one, name]) => (
             <label key={one}>
-              <input
-                type="radio"
-                name="form"
-                checked={form === one}
-                onChange={() => setForm(one)}
-              />
+              <input type="radio" name="form" checked={form === one} onChange={() => setForm(one)} />
               {name}
             </label>
           ))}
@@ -72,11 +67,7 @@ export function RecordDetail({ record }: { readonly record: RecordRow }) {
 
 function HeaderKey({ header }: { readonly header: RecordRow['headers'][number] }) {
   const { key, keyBase64 } = header
-  return (
-    <b>
-      {keyBase64 === undefined ? <Name text={key} /> : <Bytes data={{ base64: keyBase64 }} asHex />}
-    </b>
-  )
+  return <b>{keyBase64 === undefined ? <Name text={key} /> : <Bytes data={{ base64: keyBase64 }} asHex />}</b>
 }
 
 function Bytes({ data, asHex }: { readonly data: Data; readonly asHex: boolean }) {

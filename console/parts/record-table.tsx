@@ -52,11 +52,7 @@ export function RecordTable(props: {
   )
 }
 
-function Line(props: {
-  readonly record: RecordRow
-  readonly open: boolean
-  readonly toggle: () => void
-}) {
+function Line(props: { readonly record: RecordRow; readonly open: boolean; readonly toggle: () => void }) {
   const { record, open, toggle } = props
   return (
     <tr class={open ? 'open' : ''} onClick={toggle}>

@@ -14,11 +14,7 @@ export function Replicas({ of }: { readonly of: PartitionDetail }) {
       {of.replicas.map((nodeId) => {
         const state = stateOf(of, nodeId)
         return (
-          <span
-            key={nodeId}
-            class={`replica ${state.replaceAll(' ', '-')}`}
-            title={`node ${nodeId}: ${state}`}
-          >
+          <span key={nodeId} class={`replica ${state.replaceAll(' ', '-')}`} title={`node ${nodeId}: ${state}`}>
             {nodeId}
             <span class="hidden">, {state}</span>
           </span>

@@ -44,8 +44,7 @@ export function ResetOffsets(props: {
   )
   const preview = useAnswer(
     JSON.stringify(reset ?? null),
-    async (asked) =>
-      reset && asked.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset, dryRun: true }),
+    async (asked) => reset && asked.send('POST', '/groups/{id}/offsets', { id: group.id, ...reset, dryRun: true }),
   )
   const act = async (): Promise<void> => {
     if (reset === undefined) return
@@ -93,8 +92,8 @@ export function ResetOffsets(props: {
       )}
       {group.type === 'share' && (
         <p>
-          Every message from the new offset on is delivered again, including accepted ones. The
-          delivery counts and totals of these partitions start from zero.
+          Every message from the new offset on is delivered again, including accepted ones. The delivery counts and
+          totals of these partitions start from zero.
         </p>
       )}
       {problem !== undefined && <p class="problem">{problem.message}</p>}
@@ -102,21 +101,12 @@ export function ResetOffsets(props: {
   )
 }
 
-function TargetFields({
-  goal,
-  onChange,
-}: {
-  readonly goal: Goal
-  readonly onChange: (goal: Goal) => void
-}) {
+function TargetFields({ goal, onChange }: { readonly goal: Goal; readonly onChange: (goal: Goal) => void }) {
   const { target, time, offset } = goal
   return (
     <>
       <Field label="Reset to">
-        <select
-          value={target}
-          onChange={(event) => onChange({ ...goal, target: event.currentTarget.value as Target })}
-        >
+        <select value={target} onChange={(event) => onChange({ ...goal, target: event.currentTarget.value as Target })}>
           <option value="earliest">Earliest: consume everything again</option>
           <option value="latest">Latest: skip all existing messages</option>
           <option value="time">Timestamp: the first message at or after it</option>
@@ -146,11 +136,7 @@ function TargetFields({
 
 /** Undefined while the form is incomplete. */
 function resetOf(
-  form: Goal & {
-    readonly topic: string
-    readonly choice: ResetChoice
-    readonly partitionCount: number
-  },
+  form: Goal & { readonly topic: string; readonly choice: ResetChoice; readonly partitionCount: number },
 ): OffsetReset | undefined {
   const { topic, target, choice, partitionCount } = form
   const all = Array.from({ length: partitionCount }, (_, partition) => partition)

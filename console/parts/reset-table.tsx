@@ -39,12 +39,7 @@ export function ResetTable(props: {
           <tr>
             <th>
               <label class="check">
-                <input
-                  type="checkbox"
-                  aria-label="All partitions"
-                  checked={excluded.size === 0}
-                  onChange={toggleAll}
-                />
+                <input type="checkbox" aria-label="All partitions" checked={excluded.size === 0} onChange={toggleAll} />
                 Partition
               </label>
             </th>
@@ -79,9 +74,7 @@ export function ResetTable(props: {
                     placeholder={commonOffset}
                     disabled={excluded.has(partition)}
                     value={offsets.get(partition) ?? ''}
-                    onInput={(text) =>
-                      onChange({ excluded, offsets: new Map(offsets).set(partition, text) })
-                    }
+                    onInput={(text) => onChange({ excluded, offsets: new Map(offsets).set(partition, text) })}
                   />
                 </td>
               )}

@@ -12,12 +12,7 @@ export function actionsColumn<T>(
     show: (row) => (
       <span class="row-actions">
         {Object.entries(actions).map(([label, act]) => (
-          <button
-            key={label}
-            type="button"
-            aria-label={`${label}: ${nameOf(row)}`}
-            onClick={() => act(row)}
-          >
+          <button key={label} type="button" aria-label={`${label}: ${nameOf(row)}`} onClick={() => act(row)}>
             {label}
           </button>
         ))}

@@ -18,10 +18,7 @@ const FILTER_FIELDS = [
   ['jsonValue', 'JSON field value', 'Field value'],
 ] as const
 
-export function SearchForm(props: {
-  readonly search: Search
-  readonly find: (changed: Partial<Search>) => void
-}) {
+export function SearchForm(props: { readonly search: Search; readonly find: (changed: Partial<Search>) => void }) {
   const { search, find } = props
   return (
     <>
@@ -52,18 +49,12 @@ export function SearchForm(props: {
         <select
           aria-label="Isolation level"
           value={search.isolation}
-          onChange={(event) =>
-            find({ isolation: event.currentTarget.value as Search['isolation'] })
-          }
+          onChange={(event) => find({ isolation: event.currentTarget.value as Search['isolation'] })}
         >
           <option value="">Committed only</option>
           <option value="read_uncommitted">Also open and aborted</option>
         </select>
-        <TypedSearch
-          label="Find text in messages"
-          value={search.contains}
-          done={(contains) => find({ contains })}
-        />
+        <TypedSearch label="Find text in messages" value={search.contains} done={(contains) => find({ contains })} />
       </div>
       <div class="tools filters" role="group" aria-label="Filters">
         {FILTER_FIELDS.map(([name, label, hint]) => (
@@ -138,8 +129,7 @@ function Typed(props: {
     placeholder: props.hint ?? props.label,
     spellcheck: false,
     value: typed,
-    onInput: (event: { readonly currentTarget: HTMLInputElement }) =>
-      setTyped(event.currentTarget.value),
+    onInput: (event: { readonly currentTarget: HTMLInputElement }) => setTyped(event.currentTarget.value),
   }
   if (props.type === 'number') return <input type="number" min={0} {...common} />
   return <input type="text" {...common} />

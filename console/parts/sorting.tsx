@@ -42,13 +42,7 @@ export function SortedTable<T>(props: {
           <thead>
             <tr>
               {columns.map((column, i) => (
-                <Heading
-                  key={column.title}
-                  column={column}
-                  index={i}
-                  order={order}
-                  sort={setOrder}
-                />
+                <Heading key={column.title} column={column} index={i} order={order} sort={setOrder} />
               ))}
             </tr>
           </thead>
@@ -56,11 +50,7 @@ export function SortedTable<T>(props: {
             {shown.map((row) => (
               <tr key={props.keyOf(row)}>
                 {columns.map((column) => (
-                  <td
-                    key={column.title}
-                    class={classOf(column)}
-                    data-title={column.value && column.title}
-                  >
+                  <td key={column.title} class={classOf(column)} data-title={column.value && column.title}>
                     {column.show ? column.show(row) : column.value?.(row)}
                   </td>
                 ))}

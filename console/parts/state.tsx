@@ -13,10 +13,7 @@ export function Empty(props: { readonly title: string; readonly children?: Compo
   )
 }
 
-export function Problem(props: {
-  readonly error: ApiError
-  readonly again?: (() => void) | undefined
-}) {
+export function Problem(props: { readonly error: ApiError; readonly again?: (() => void) | undefined }) {
   return (
     <div class="empty problem" role="alert">
       <strong>{props.error.status === 403 ? 'Not authorized' : 'The request failed'}</strong>
@@ -40,17 +37,12 @@ export function Caveat({ children }: { readonly children: ComponentChildren }) {
 }
 
 /** The response once it has arrived, marked while it cannot be refreshed; without one, the reason. */
-export function Loaded<T>(props: {
-  readonly answer: Answer<T>
-  readonly children: (data: T) => ComponentChildren
-}) {
+export function Loaded<T>(props: { readonly answer: Answer<T>; readonly children: (data: T) => ComponentChildren }) {
   const { data, error, again } = props.answer
   if (data !== undefined) {
     return (
       <>
-        {error !== undefined && (
-          <Caveat>This may be out of date. The last refresh failed: {error.message}</Caveat>
-        )}
+        {error !== undefined && <Caveat>This may be out of date. The last refresh failed: {error.message}</Caveat>}
         {props.children(data)}
       </>
     )

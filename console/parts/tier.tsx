@@ -17,9 +17,7 @@ const columns: readonly Column<PartitionDetail>[] = [
     title: 'Remote offsets',
     value: ({ tier }) => tier?.end ?? 0,
     show: ({ tier }) =>
-      tier === null || tier.end === tier.start
-        ? UNKNOWN
-        : `${count(tier.start)} to ${count(tier.end - 1)}`,
+      tier === null || tier.end === tier.start ? UNKNOWN : `${count(tier.start)} to ${count(tier.end - 1)}`,
     number: true,
   },
   {
@@ -28,12 +26,7 @@ const columns: readonly Column<PartitionDetail>[] = [
     show: ({ tier }) => bytes(tier?.bytes ?? 0),
     number: true,
   },
-  {
-    title: 'Not yet uploaded',
-    value: untiered,
-    show: (partition) => count(untiered(partition)),
-    number: true,
-  },
+  { title: 'Not yet uploaded', value: untiered, show: (partition) => count(untiered(partition)), number: true },
   {
     title: 'Local start offset',
     value: ({ localStart }) => localStart,

@@ -4,10 +4,7 @@ import { understood } from '../words/when.ts'
 
 const suggestions = ['-15m', '-1h', '-24h', 'today', 'yesterday']
 
-export function TimeInput(props: {
-  readonly value: string
-  readonly onInput: (value: string) => void
-}) {
+export function TimeInput(props: { readonly value: string; readonly onInput: (value: string) => void }) {
   const { value, onInput } = props
   return (
     <span class="time-input">

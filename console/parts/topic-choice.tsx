@@ -10,9 +10,7 @@ const SHOWN = 50
 
 export function TopicChoice({ choose }: { readonly choose: (name: string) => void }) {
   const [search, setSearch] = useState('')
-  const topics = useAnswer(`choice ${search}`, (api, signal) =>
-    api.get('/topics', { search, limit: SHOWN }, signal),
-  )
+  const topics = useAnswer(`choice ${search}`, (api, signal) => api.get('/topics', { search, limit: SHOWN }, signal))
   return (
     <>
       <p class="lead">Select a topic.</p>
@@ -38,9 +36,7 @@ export function TopicChoice({ choose }: { readonly choose: (name: string) => voi
                 </li>
               ))}
               {total > found.length && (
-                <li class="quiet">
-                  and {count(total - found.length)} more; search by name to find them
-                </li>
+                <li class="quiet">and {count(total - found.length)} more; search by name to find them</li>
               )}
             </ul>
           )

@@ -6,13 +6,7 @@ import { href } from '../live/route.ts'
 import { many } from '../words/format.ts'
 import { Field, FormDialog } from './dialog.tsx'
 
-export function DeleteTopic({
-  name,
-  onClose,
-}: {
-  readonly name: string
-  readonly onClose: () => void
-}) {
+export function DeleteTopic({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
   const { api, done } = useApp()
   const [typed, setTyped] = useState('')
   const act = async (): Promise<void> => {
@@ -31,12 +25,7 @@ export function DeleteTopic({
     >
       <p>The topic and all its messages are deleted from every node. This cannot be undone.</p>
       <Field label={`Type ${name} to confirm`}>
-        <input
-          autofocus
-          autocomplete="off"
-          value={typed}
-          onInput={(event) => setTyped(event.currentTarget.value)}
-        />
+        <input autofocus autocomplete="off" value={typed} onInput={(event) => setTyped(event.currentTarget.value)} />
       </Field>
     </FormDialog>
   )
@@ -63,8 +52,8 @@ export function EmptyTopic(props: {
       onClose={onClose}
     >
       <p>
-        All current messages are deleted from every node. This cannot be undone. The topic, its
-        configs and its committed offsets are kept.
+        All current messages are deleted from every node. This cannot be undone. The topic, its configs and its
+        committed offsets are kept.
       </p>
     </FormDialog>
   )
@@ -87,8 +76,8 @@ export function AddPartitions(props: {
   return (
     <FormDialog title="Add partitions" action="Add" act={act} onClose={props.onClose}>
       <p>
-        More partitions let more consumers work in parallel. New messages may go to a different
-        partition than older ones with the same key. Partitions cannot be removed.
+        More partitions let more consumers work in parallel. New messages may go to a different partition than older
+        ones with the same key. Partitions cannot be removed.
       </p>
       <Field label="Total number of partitions">
         <input

@@ -20,44 +20,14 @@ export function Traffic({ nodes }: { readonly nodes: readonly number[] }) {
   const lines = nodes.map((nodeId) => ({ name: `node ${nodeId}`, colour: lineOf(nodeId) }))
   const written = useMemo(() => rates(history, nodes, (s) => s.producedBytes), [history, names])
   const read = useMemo(() => rates(history, nodes, (s) => s.fetchedBytes), [history, names])
-  const produce = useMemo(
-    () => largest(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]),
-    [history],
-  )
-  const sync = useMemo(
-    () => largest(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]),
-    [history],
-  )
+  const produce = useMemo(() => largest(history, [(s) => s.produceMs.p50, (s) => s.produceMs.p99]), [history])
+  const sync = useMemo(() => largest(history, [(s) => s.syncMs.p50, (s) => s.syncMs.p99]), [history])
   return (
     <section class="charts" aria-label="Traffic">
-      <Chart
-        title="Produce throughput"
-        lines={lines}
-        curves={written}
-        format={bytesPerSecond}
-        now={sum(written)}
-      />
-      <Chart
-        title="Fetch throughput"
-        lines={lines}
-        curves={read}
-        format={bytesPerSecond}
-        now={sum(read)}
-      />
-      <Chart
-        title="Produce latency"
-        lines={quantiles}
-        curves={produce}
-        format={milliseconds}
-        now={last(produce)}
-      />
-      <Chart
-        title="Fsync latency"
-        lines={quantiles}
-        curves={sync}
-        format={milliseconds}
-        now={last(sync)}
-      />
+      <Chart title="Produce throughput" lines={lines} curves={written} format={bytesPerSecond} now={sum(written)} />
+      <Chart title="Fetch throughput" lines={lines} curves={read} format={bytesPerSecond} now={sum(read)} />
+      <Chart title="Produce latency" lines={quantiles} curves={produce} format={milliseconds} now={last(produce)} />
+      <Chart title="Fsync latency" lines={quantiles} curves={sync} format={milliseconds} now={last(sync)} />
     </section>
   )
 }

@@ -18,16 +18,10 @@ import type { ViewProps } from './views.ts'
 const AGAIN_MS = 15_000
 const EVERY_USER = 'User:*'
 
-type Open =
-  | { readonly dialog: 'create' }
-  | { readonly dialog: 'edit' | 'delete'; readonly acl: Acl }
+type Open = { readonly dialog: 'create' } | { readonly dialog: 'edit' | 'delete'; readonly acl: Acl }
 
 const columns: readonly Column<Acl>[] = [
-  {
-    title: 'Principal',
-    value: (acl) => acl.principal,
-    show: (acl) => <Name text={acl.principal} />,
-  },
+  { title: 'Principal', value: (acl) => acl.principal, show: (acl) => <Name text={acl.principal} /> },
   {
     title: 'Permission',
     value: ({ permission }) => permission,
@@ -43,8 +37,7 @@ const columns: readonly Column<Acl>[] = [
 ]
 
 /** The order among ACLs that the sorted column does not tell apart. */
-const byResource = ({ resource, name, operation }: Acl): string =>
-  `${resource} ${name} ${operation}`
+const byResource = ({ resource, name, operation }: Acl): string => `${resource} ${name} ${operation}`
 
 export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
   const acls = useAnswer('acls', (api, signal) => api.get('/acls', {}, signal), AGAIN_MS)
@@ -91,23 +84,11 @@ export function Acls({ query: { search = '', principal = '' } }: ViewProps) {
           if (found.length === 0) {
             return <Empty title={all.length === 0 ? 'There are no ACLs yet' : 'No ACL matches'} />
           }
-          return (
-            <SortedTable
-              label="ACLs"
-              columns={[...columns, actions]}
-              rows={found}
-              keyOf={aclKey}
-              first={search}
-            />
-          )
+          return <SortedTable label="ACLs" columns={[...columns, actions]} rows={found} keyOf={aclKey} first={search} />
         }}
       </Loaded>
-      {open?.dialog === 'create' && (
-        <AclDialog existing={undefined} principal={principal} {...dialogProps} />
-      )}
-      {open?.dialog === 'edit' && (
-        <AclDialog existing={open.acl} principal={principal} {...dialogProps} />
-      )}
+      {open?.dialog === 'create' && <AclDialog existing={undefined} principal={principal} {...dialogProps} />}
+      {open?.dialog === 'edit' && <AclDialog existing={open.acl} principal={principal} {...dialogProps} />}
       {open?.dialog === 'delete' && <DeleteAcl acl={open.acl} {...dialogProps} />}
     </Page>
   )
@@ -117,8 +98,8 @@ function Disabled() {
   return (
     <Page title="ACLs">
       <Empty title="Authorization is disabled">
-        Every client that can connect may do everything. To use ACLs, set{' '}
-        <code>authorizer.class.name</code> on all nodes.
+        Every client that can connect may do everything. To use ACLs, set <code>authorizer.class.name</code> on all
+        nodes.
       </Empty>
     </Page>
   )

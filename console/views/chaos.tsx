@@ -14,18 +14,12 @@ import { count, duration, moment } from '../words/format.ts'
 const moods = { passed: 'good', failed: 'bad', inconclusive: 'warn' } as const
 
 const columns: readonly Column<ChaosReport>[] = [
-  {
-    title: 'Started',
-    value: ({ startedMs }) => startedMs,
-    show: (report) => <ReportLink report={report} />,
-  },
+  { title: 'Started', value: ({ startedMs }) => startedMs, show: (report) => <ReportLink report={report} /> },
   { title: 'Scenario', value: ({ scenario }) => scenario },
   {
     title: 'Verdict',
     value: ({ verdict }) => verdict.outcome,
-    show: ({ verdict }) => (
-      <span class={`mark ${moods[verdict.outcome]} wrap`}>{verdict.headline}</span>
-    ),
+    show: ({ verdict }) => <span class={`mark ${moods[verdict.outcome]} wrap`}>{verdict.headline}</span>,
   },
   {
     title: 'Acknowledged',
@@ -48,21 +42,14 @@ export function Chaos() {
   return (
     <Page title="Chaos reports">
       <p class="lead">
-        <code>chronik chaos</code> injects failures into a cluster under load, then verifies every
-        message.
+        <code>chronik chaos</code> injects failures into a cluster under load, then verifies every message.
       </p>
       <Loaded answer={reports}>
         {({ directory, reports: found }) =>
           found.length === 0 ? (
             <Nothing directory={directory} />
           ) : (
-            <SortedTable
-              label="Chaos reports"
-              columns={columns}
-              rows={found}
-              keyOf={({ id }) => id}
-              down
-            />
+            <SortedTable label="Chaos reports" columns={columns} rows={found} keyOf={({ id }) => id} down />
           )
         }
       </Loaded>

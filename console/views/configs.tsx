@@ -14,9 +14,7 @@ export function Configs({ query }: ViewProps) {
   const { api, live, done } = useApp()
   const cluster = useCell(live.cluster)
   const node = query['node'] ?? ''
-  const configs = useAnswer(`configs ${node}`, (asked, signal) =>
-    asked.get('/configs', { node }, signal),
-  )
+  const configs = useAnswer(`configs ${node}`, (asked, signal) => asked.get('/configs', { node }, signal))
   const change = async (changes: ConfigChange): Promise<void> => {
     await api.send('PATCH', '/configs', changes)
     done.say('Changed the cluster-wide config.')
@@ -24,9 +22,7 @@ export function Configs({ query }: ViewProps) {
   }
   return (
     <Page title="Configuration" actions={cluster && <NodeChoice cluster={cluster} node={node} />}>
-      <Loaded answer={configs}>
-        {(data) => <ConfigTable configs={data.configs} change={change} />}
-      </Loaded>
+      <Loaded answer={configs}>{(data) => <ConfigTable configs={data.configs} change={change} />}</Loaded>
     </Page>
   )
 }

@@ -42,16 +42,8 @@ export function Events({ query }: ViewProps) {
   return (
     <Page title="Events">
       <div class="tools">
-        <Search
-          label="Find text in events"
-          value={search}
-          onChange={(text) => find({ search: text })}
-        />
-        <select
-          aria-label="Kind"
-          value={kind}
-          onChange={(event) => find({ kind: event.currentTarget.value })}
-        >
+        <Search label="Find text in events" value={search} onChange={(text) => find({ search: text })} />
+        <select aria-label="Kind" value={kind} onChange={(event) => find({ kind: event.currentTarget.value })}>
           <option value="">All kinds</option>
           {Object.entries(kinds).map(([value, name]) => (
             <option key={value} value={value}>

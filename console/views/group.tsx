@@ -24,11 +24,7 @@ const AGAIN_MS = 2000
 
 export function Group({ id }: { readonly id: string }) {
   const { lags } = useApp()
-  const group = useAnswer(
-    `group ${id}`,
-    (api, signal) => api.get('/groups/{id}', { id }, signal),
-    AGAIN_MS,
-  )
+  const group = useAnswer(`group ${id}`, (api, signal) => api.get('/groups/{id}', { id }, signal), AGAIN_MS)
   const [dialog, setDialog] = useState<'reset' | 'delete' | undefined>(undefined)
   const { data } = group
   useEffect(() => {
@@ -46,25 +42,15 @@ export function Group({ id }: { readonly id: string }) {
           <button type="button" disabled={busy} title={why} onClick={() => setDialog('reset')}>
             Reset offsets
           </button>
-          <button
-            type="button"
-            class="danger"
-            disabled={busy}
-            title={why}
-            onClick={() => setDialog('delete')}
-          >
+          <button type="button" class="danger" disabled={busy} title={why} onClick={() => setDialog('delete')}>
             Delete group
           </button>
         </>
       }
     >
       <Loaded answer={group}>{(detail) => <About group={detail} />}</Loaded>
-      {dialog === 'reset' && data !== undefined && (
-        <ResetOffsets group={data} onDone={group.again} onClose={close} />
-      )}
-      {dialog === 'delete' && (
-        <DeleteGroup id={id} isShare={data?.type === 'share'} onClose={close} />
-      )}
+      {dialog === 'reset' && data !== undefined && <ResetOffsets group={data} onDone={group.again} onClose={close} />}
+      {dialog === 'delete' && <DeleteGroup id={id} isShare={data?.type === 'share'} onClose={close} />}
     </Page>
   )
 }
@@ -120,13 +106,10 @@ function UncommittedNote({ group: { uncommitted, type } }: { readonly group: Gro
   const { partitions, records } = uncommitted
   return (
     <Caveat>
-      The lag leaves out {many(partitions, 'partition')} without a{' '}
-      {type === 'share' ? 'start' : 'committed'} offset, with{' '}
-      {records === null ? 'an unknown number of messages' : `up to ${many(records, 'message')}`}.{' '}
-      {type === 'share'
-        ? "The group's share.auto.offset.reset"
-        : "The consumer's auto.offset.reset"}{' '}
-      decides whether they are read.
+      The lag leaves out {many(partitions, 'partition')} without a {type === 'share' ? 'start' : 'committed'} offset,
+      with {records === null ? 'an unknown number of messages' : `up to ${many(records, 'message')}`}.{' '}
+      {type === 'share' ? "The group's share.auto.offset.reset" : "The consumer's auto.offset.reset"} decides whether
+      they are read.
     </Caveat>
   )
 }
@@ -161,31 +144,15 @@ const placeColumns: readonly Column<GroupOffset>[] = [
 
 const shareColumns: readonly Column<GroupOffset>[] = [
   ...placeColumns,
-  {
-    title: 'Start offset',
-    value: (o) => o.committed,
-    show: (o) => count(o.committed),
-    number: true,
-  },
+  { title: 'Start offset', value: (o) => o.committed, show: (o) => count(o.committed), number: true },
   ...queueColumns,
 ]
 
 function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<GroupOffset>[] {
   return [
     ...placeColumns,
-    {
-      title: 'Committed offset',
-      value: (o) => o.committed,
-      show: (o) => count(o.committed),
-      number: true,
-    },
-    {
-      title: 'High watermark',
-      value: (o) => o.end,
-      show: (o) => count(o.end),
-      number: true,
-      minor: true,
-    },
+    { title: 'Committed offset', value: (o) => o.committed, show: (o) => count(o.committed), number: true },
+    { title: 'High watermark', value: (o) => o.end, show: (o) => count(o.end), number: true, minor: true },
     { title: 'Lag', value: (o) => o.lag, show: (o) => count(o.lag), number: true },
     {
       title: 'Assigned to',
@@ -195,11 +162,7 @@ function offsetColumns(clients: ReadonlyMap<string, string>): readonly Column<Gr
   ]
 }
 
-function DeleteGroup(props: {
-  readonly id: string
-  readonly isShare: boolean
-  readonly onClose: () => void
-}) {
+function DeleteGroup(props: { readonly id: string; readonly isShare: boolean; readonly onClose: () => void }) {
   const { id, isShare, onClose } = props
   const { api, done } = useApp()
   const act = async (): Promise<void> => {
@@ -208,13 +171,7 @@ function DeleteGroup(props: {
     location.hash = href(['groups'])
   }
   return (
-    <FormDialog
-      title={`Delete group ${visibleName(id)}?`}
-      action="Delete"
-      danger
-      act={act}
-      onClose={onClose}
-    >
+    <FormDialog title={`Delete group ${visibleName(id)}?`} action="Delete" danger act={act} onClose={onClose}>
       <p>
         {isShare
           ? 'Its start offsets, acknowledgements and delivery counts are deleted in every topic. ' +

@@ -30,11 +30,7 @@ function List({ search }: { readonly search: string }) {
   return (
     <Page title="Consumer groups">
       <div class="tools">
-        <Search
-          label="Find a group"
-          value={search}
-          onChange={(text) => changeQuery(['groups'], { search: text })}
-        />
+        <Search label="Find a group" value={search} onChange={(text) => changeQuery(['groups'], { search: text })} />
       </div>
       <Loaded answer={groups}>{(list) => <Found list={list} search={search} />}</Loaded>
     </Page>
@@ -61,11 +57,7 @@ async function all(api: Api, signal: AbortSignal): Promise<AllGroups> {
   let complete = true
   let after: string | null | undefined
   do {
-    const page: GroupPage = await api.get(
-      '/groups',
-      { limit: PAGE_ROWS, after: after ?? undefined },
-      signal,
-    )
+    const page: GroupPage = await api.get('/groups', { limit: PAGE_ROWS, after: after ?? undefined }, signal)
     groups.push(...page.groups)
     complete &&= page.complete
     after = page.next

@@ -36,8 +36,7 @@ const KINDS: Readonly<Record<string, string>> = {
   schema: 'Schemas',
 }
 
-const lagText = (seconds: number): string =>
-  seconds < 10 ? `${seconds.toFixed(1)} s` : duration(seconds * 1000)
+const lagText = (seconds: number): string => (seconds < 10 ? `${seconds.toFixed(1)} s` : duration(seconds * 1000))
 
 const COLUMNS: readonly Column<Row>[] = [
   {
@@ -49,18 +48,9 @@ const COLUMNS: readonly Column<Row>[] = [
       </a>
     ),
   },
-  {
-    title: 'State',
-    value: (t) => t.state,
-    show: (t) => <span class={`mark ${MOODS[t.state]}`}>{t.state}</span>,
-  },
+  { title: 'State', value: (t) => t.state, show: (t) => <span class={`mark ${MOODS[t.state]}`}>{t.state}</span> },
   { title: 'Partitions', value: (t) => t.partitions, number: true, minor: true },
-  {
-    title: 'Lag in records',
-    value: (t) => t.lagRecords,
-    show: (t) => count(t.lagRecords),
-    number: true,
-  },
+  { title: 'Lag in records', value: (t) => t.lagRecords, show: (t) => count(t.lagRecords), number: true },
   {
     title: 'Lag in time',
     value: (t) => t.lagSeconds,
@@ -99,16 +89,14 @@ export function Links({ query }: ViewProps) {
             ))}
             {data.unreportedSources.map((id) => (
               <Caveat key={id}>
-                It is not known whether the group offsets and metadata of cluster <Name text={id} />{' '}
-                are complete: its link has not reported yet, or needs an upgrade.
+                It is not known whether the group offsets and metadata of cluster <Name text={id} /> are complete: its
+                link has not reported yet, or needs an upgrade.
               </Caveat>
             ))}
             {data.topics.length > 0 ? (
               <Found page={data} />
             ) : (
-              <Empty
-                title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}
-              >
+              <Empty title={search === '' ? 'There are no linked topics' : 'No linked topic matches'}>
                 To copy a Kafka or Chronik cluster with all offsets, begin with{' '}
                 <code>chronik link check --from HOST:PORT</code>.
               </Empty>
@@ -144,15 +132,12 @@ function Found({ page: { topics, next, total } }: { readonly page: LinkPage }) {
   const inactive = topics.filter(({ state }) => state === 'inactive').length
   const problems = topics
     .filter(({ state }) => state !== 'promoted')
-    .flatMap(({ topic, problems: own }) =>
-      own.map(({ partition, message }) => `${topic}-${partition}: ${message}`),
-    )
+    .flatMap(({ topic, problems: own }) => own.map(({ partition, message }) => `${topic}-${partition}: ${message}`))
   return (
     <>
       {inactive > 0 && (
         <Caveat>
-          No link process is running for {many(inactive, 'topic')}. Run{' '}
-          <code>chronik link start</code>.
+          No link process is running for {many(inactive, 'topic')}. Run <code>chronik link start</code>.
         </Caveat>
       )}
       {problems.slice(0, PROBLEMS_MAX).map((text) => (
@@ -165,16 +150,10 @@ function Found({ page: { topics, next, total } }: { readonly page: LinkPage }) {
       )}
       {next !== null && (
         <Caveat>
-          These are the first {count(topics.length)} of {count(total)} by name. Search to see
-          others.
+          These are the first {count(topics.length)} of {count(total)} by name. Search to see others.
         </Caveat>
       )}
-      <SortedTable
-        label="Linked topics"
-        columns={COLUMNS}
-        rows={topics}
-        keyOf={({ topic }) => topic}
-      />
+      <SortedTable label="Linked topics" columns={COLUMNS} rows={topics} keyOf={({ topic }) => topic} />
     </>
   )
 }

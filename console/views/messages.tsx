@@ -37,20 +37,8 @@ export function Messages({ path, query }: ViewProps) {
   const start = starts.find((one) => one === from) ?? 'newest'
   const isolation = query['isolation'] === 'read_uncommitted' ? 'read_uncommitted' : ''
   const jsonIn = query['jsonIn'] === 'key' ? 'key' : ''
-  const formats = {
-    keyFormat: formatOf(query['keyFormat']),
-    valueFormat: formatOf(query['valueFormat']),
-  }
-  const search: Search = {
-    topic,
-    partition,
-    from: start,
-    at,
-    isolation,
-    jsonIn,
-    ...filters,
-    ...formats,
-  }
+  const formats = { keyFormat: formatOf(query['keyFormat']), valueFormat: formatOf(query['valueFormat']) }
+  const search: Search = { topic, partition, from: start, at, isolation, jsonIn, ...filters, ...formats }
   const find = (changed: Partial<Search>): void => changeQuery(['messages', topic], changed)
   return (
     <Page
@@ -72,26 +60,19 @@ export function Messages({ path, query }: ViewProps) {
         <HeldBackNotice topic={topic} partition={partition} />
       ) : (
         <Caveat>
-          This list includes the messages of open and aborted transactions, which read_committed
-          consumers do not receive.
+          This list includes the messages of open and aborted transactions, which read_committed consumers do not
+          receive.
         </Caveat>
       )}
       <Found key={`${JSON.stringify(search)}${written}`} search={search} find={find} />
       {writing && (
-        <Produce
-          search={search}
-          onWritten={() => setWritten(written + 1)}
-          onClose={() => setWriting(false)}
-        />
+        <Produce search={search} onWritten={() => setWritten(written + 1)} onClose={() => setWriting(false)} />
       )}
     </Page>
   )
 }
 
-function Found(props: {
-  readonly search: Search
-  readonly find: (changed: Partial<Search>) => void
-}) {
+function Found(props: { readonly search: Search; readonly find: (changed: Partial<Search>) => void }) {
   const { search, find } = props
   const { api } = useApp()
   const reader = useMemo(() => new RecordReader(api, search), [])
@@ -119,14 +100,11 @@ function Found(props: {
         <span role="status">
           {many(records.length, 'message')}
           {filtered && ` found in ${count(scanned)} scanned`}
-          {hasMore &&
-            (filtered ? `; ${rest} ones are not searched yet` : `; the topic has ${rest} ones`)}
+          {hasMore && (filtered ? `; ${rest} ones are not searched yet` : `; the topic has ${rest} ones`)}
           {waiting > 0 && `; ${count(waiting)} new, shown when the pointer leaves the list`}
           {busy && ' …'}
         </span>
-        {records.length > 0 && (
-          <ExportRecords topic={search.topic} records={newest ? records.toReversed() : records} />
-        )}
+        {records.length > 0 && <ExportRecords topic={search.topic} records={newest ? records.toReversed() : records} />}
       </div>
       {error !== undefined && <Caveat>This list may be incomplete: {error.message}</Caveat>}
       {untestedNotes(search, reading).map((note, i) => (
@@ -166,8 +144,7 @@ function Nothing(props: {
   if (filtered) {
     return (
       <Empty title={hasMore ? 'None of the newest messages matches' : 'No message matches'}>
-        Keys, headers and JSON fields must match exactly. The text search is case-sensitive, and
-        covers keys and values.
+        Keys, headers and JSON fields must match exactly. The text search is case-sensitive, and covers keys and values.
         {example !== undefined && (
           <>
             {' '}
@@ -179,9 +156,7 @@ function Nothing(props: {
   }
   return (
     <Empty title={hasMore ? 'The newest offsets hold no messages' : 'There are no messages here'}>
-      {newest
-        ? 'New messages appear here as they are produced.'
-        : 'Start earlier, or from the newest.'}
+      {newest ? 'New messages appear here as they are produced.' : 'Start earlier, or from the newest.'}
     </Empty>
   )
 }

@@ -61,8 +61,7 @@ function State({ cluster }: { readonly cluster: ClusterStatus }) {
         </ul>
       )}
       <p class="amounts">
-        <a href={href(['topics'], { internal: 'true' })}>{many(topics, 'topic')}</a> with{' '}
-        {many(total, 'partition')}
+        <a href={href(['topics'], { internal: 'true' })}>{many(topics, 'topic')}</a> with {many(total, 'partition')}
       </p>
     </section>
   )

@@ -16,9 +16,7 @@ import type { ViewProps } from './views.ts'
 
 const AGAIN_MS = 15_000
 
-type Open =
-  | { readonly dialog: 'create' }
-  | { readonly dialog: 'edit' | 'delete'; readonly row: QuotaRow }
+type Open = { readonly dialog: 'create' } | { readonly dialog: 'edit' | 'delete'; readonly row: QuotaRow }
 
 const nameOf = ({ entity }: QuotaRow): string => entityText(entity)
 
@@ -54,8 +52,7 @@ export function Quotas({ query: { search = '' } }: ViewProps) {
       }
     >
       <p class="lead">
-        Each node throttles a client that exceeds its quota on that node. The most specific quota
-        applies.
+        Each node throttles a client that exceeds its quota on that node. The most specific quota applies.
       </p>
       <div class="tools">
         <Search
@@ -66,13 +63,9 @@ export function Quotas({ query: { search = '' } }: ViewProps) {
       </div>
       <Loaded answer={quotas}>
         {({ quotas: all }) => {
-          const found = all.filter((row) =>
-            nameOf(row).toLowerCase().includes(search.toLowerCase()),
-          )
+          const found = all.filter((row) => nameOf(row).toLowerCase().includes(search.toLowerCase()))
           if (found.length === 0) {
-            return (
-              <Empty title={all.length === 0 ? 'There are no quotas yet' : 'No quota matches'} />
-            )
+            return <Empty title={all.length === 0 ? 'There are no quotas yet' : 'No quota matches'} />
           }
           return (
             <SortedTable

@@ -26,12 +26,7 @@ const COLUMNS: readonly Column<SchemaVersion>[] = [
     ),
   },
   { title: 'Format', value: (one) => SCHEMA_TYPE_NAMES[one.schemaType ?? 'AVRO'] },
-  {
-    title: 'Latest version',
-    value: (one) => one.version,
-    show: (one) => one.version,
-    number: true,
-  },
+  { title: 'Latest version', value: (one) => one.version, show: (one) => one.version, number: true },
   { title: 'Schema ID', value: (one) => one.id, show: (one) => one.id, number: true },
   {
     title: 'Registered',
@@ -52,11 +47,7 @@ function List({ prefix }: { readonly prefix: string }) {
   const latest = useAnswer(
     `schemas ${prefix}`,
     (api, signal) =>
-      api.registry<SchemaVersion[]>(
-        '/schemas',
-        { subjectPrefix, latestOnly: true, limit: ROWS_MAX + 1 },
-        signal,
-      ),
+      api.registry<SchemaVersion[]>('/schemas', { subjectPrefix, latestOnly: true, limit: ROWS_MAX + 1 }, signal),
     AGAIN_MS,
   )
   return (
@@ -71,18 +62,14 @@ function List({ prefix }: { readonly prefix: string }) {
       <Loaded answer={latest}>
         {(rows) =>
           rows.length === 0 ? (
-            <Empty
-              title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}
-            >
+            <Empty title={prefix === '' ? 'There are no subjects yet' : 'No subject begins with that'}>
               Point your serializers at <code>{location.origin}/schema-registry</code>, or run{' '}
               <code>chronik schema register</code>.
             </Empty>
           ) : (
             <>
               {rows.length > ROWS_MAX && (
-                <Caveat>
-                  These are the first {count(ROWS_MAX)} subjects. Search to see others.
-                </Caveat>
+                <Caveat>These are the first {count(ROWS_MAX)} subjects. Search to see others.</Caveat>
               )}
               <SortedTable
                 label="Subjects"

@@ -10,28 +10,19 @@ import { lineDiff } from '../words/line-diff.ts'
 import { indentedJson } from '../words/pretty-json.ts'
 import type { ViewProps } from './views.ts'
 
-export const SCHEMA_TYPE_NAMES = {
-  AVRO: 'Avro',
-  PROTOBUF: 'Protobuf',
-  JSON: 'JSON Schema',
-} as const
+export const SCHEMA_TYPE_NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' } as const
 
 const AGAIN_MS = 10_000
 const NO_COMPARISON = 'none'
 const DIFF_ELEMENTS = { same: 'span', added: 'ins', removed: 'del' } as const
 
-export function Subject({
-  subject,
-  query,
-}: { readonly subject: string } & Pick<ViewProps, 'query'>) {
+export function Subject({ subject, query }: { readonly subject: string } & Pick<ViewProps, 'query'>) {
   const versions = useAnswer(
     `versions ${subject}`,
-    (api, signal) =>
-      api.registry<number[]>(`/subjects/${subjectSegment(subject)}/versions`, {}, signal),
+    (api, signal) => api.registry<number[]>(`/subjects/${subjectSegment(subject)}/versions`, {}, signal),
     AGAIN_MS,
   )
-  const choose = (changed: Record<string, string>): void =>
-    changeQuery(['schemas', subject], changed)
+  const choose = (changed: Record<string, string>): void => changeQuery(['schemas', subject], changed)
   return (
     <Page title={subject} above={{ name: 'Schemas', href: href(['schemas']) }}>
       <Loaded answer={versions}>
@@ -48,9 +39,7 @@ export function Subject({
                   value={version}
                   onChange={(event) => choose({ version: event.currentTarget.value, against: '' })}
                 >
-                  {!all.includes(version) && (
-                    <option value={version}>Version {version} (deleted)</option>
-                  )}
+                  {!all.includes(version) && <option value={version}>Version {version} (deleted)</option>}
                   {newestFirst.map((one) => (
                     <option key={one} value={one}>
                       Version {one}
@@ -105,19 +94,11 @@ function Compatibility({ subject }: { readonly subject: string }) {
   )
 }
 
-function Version(props: {
-  readonly subject: string
-  readonly version: number
-  readonly against: number
-}) {
+function Version(props: { readonly subject: string; readonly version: number; readonly against: number }) {
   const { subject, version, against } = props
   const both = useAnswer(`schema ${version} ${against} ${subject}`, (api, signal) => {
     const get = (one: number): Promise<SchemaVersion> =>
-      api.registry(
-        `/subjects/${subjectSegment(subject)}/versions/${one}`,
-        { deleted: true },
-        signal,
-      )
+      api.registry(`/subjects/${subjectSegment(subject)}/versions/${one}`, { deleted: true }, signal)
     return Promise.all([get(version), get(against)])
   })
   return (
@@ -131,20 +112,13 @@ function Version(props: {
             {shown.references?.map((one) => (
               <p key={one.name}>
                 <Name text={one.name} /> is{' '}
-                <a
-                  href={href(['schemas', qualified(one.subject, subject)], {
-                    version: String(one.version),
-                  })}
-                >
+                <a href={href(['schemas', qualified(one.subject, subject)], { version: String(one.version) })}>
                   <Name text={one.subject} />, version {one.version}
                 </a>
               </p>
             ))}
             {version !== against && textOf(shown) === textOf(other) && (
-              <p class="quiet">
-                Version {against} has the same schema text. Its references, metadata or rules
-                differ.
-              </p>
+              <p class="quiet">Version {against} has the same schema text. Its references, metadata or rules differ.</p>
             )}
             <pre tabIndex={0}>
               {lineDiff(textOf(other), textOf(shown)).map(({ change, text }, i) => {

@@ -22,11 +22,7 @@ const READERS_AGAIN_MS = 10_000
 const READERS_SHOWN = 100
 
 export function Topic({ name }: { readonly name: string; readonly query: unknown }) {
-  const topic = useAnswer(
-    `topic ${name}`,
-    (api, signal) => api.get('/topics/{name}', { name }, signal),
-    AGAIN_MS,
-  )
+  const topic = useAnswer(`topic ${name}`, (api, signal) => api.get('/topics/{name}', { name }, signal), AGAIN_MS)
   const [dialog, setDialog] = useState<'grow' | 'empty' | 'delete' | undefined>(undefined)
   const close = (): void => setDialog(undefined)
   const isMissing = topic.data === undefined && topic.error?.status === 404
@@ -75,12 +71,7 @@ export function Topic({ name }: { readonly name: string; readonly query: unknown
       {dialog === 'delete' && <DeleteTopic name={name} onClose={close} />}
       {dialog === 'empty' && <EmptyTopic name={name} onDone={topic.again} onClose={close} />}
       {dialog === 'grow' && (
-        <AddPartitions
-          name={name}
-          now={topic.data?.partitions ?? 0}
-          onDone={topic.again}
-          onClose={close}
-        />
+        <AddPartitions name={name} now={topic.data?.partitions ?? 0} onDone={topic.again} onClose={close} />
       )}
     </Page>
   )
@@ -94,24 +85,9 @@ const columns: readonly Column<PartitionDetail>[] = [
     value: ({ leader }) => leader,
     show: ({ leader }) => (leader === null ? <span class="mark bad">none</span> : `node ${leader}`),
   },
-  {
-    title: 'Replicas and ISR',
-    value: ({ isr }) => isr.length,
-    show: (partition) => <Replicas of={partition} />,
-  },
-  {
-    title: 'Log start offset',
-    value: (p) => p.logStart,
-    show: (p) => count(p.logStart),
-    number: true,
-    minor: true,
-  },
-  {
-    title: 'High watermark',
-    value: (p) => p.highWatermark,
-    show: (p) => count(p.highWatermark),
-    number: true,
-  },
+  { title: 'Replicas and ISR', value: ({ isr }) => isr.length, show: (partition) => <Replicas of={partition} /> },
+  { title: 'Log start offset', value: (p) => p.logStart, show: (p) => count(p.logStart), number: true, minor: true },
+  { title: 'High watermark', value: (p) => p.highWatermark, show: (p) => count(p.highWatermark), number: true },
   { title: 'Size', value: (p) => p.bytes, show: (p) => bytes(p.bytes), number: true },
 ]
 
@@ -125,8 +101,7 @@ function Readers({ topic }: { readonly topic: string }) {
     <Panel
       title="Consumer groups"
       note={
-        (groups.data?.total ?? 0) > READERS_SHOWN &&
-        `the first ${READERS_SHOWN} of ${count(groups.data?.total ?? 0)}`
+        (groups.data?.total ?? 0) > READERS_SHOWN && `the first ${READERS_SHOWN} of ${count(groups.data?.total ?? 0)}`
       }
     >
       <Loaded answer={groups}>
@@ -158,9 +133,7 @@ function Settings({ topic }: { readonly topic: string }) {
   }
   return (
     <Panel title="Configuration">
-      <Loaded answer={configs}>
-        {(data) => <ConfigTable configs={data.configs} change={change} />}
-      </Loaded>
+      <Loaded answer={configs}>{(data) => <ConfigTable configs={data.configs} change={change} />}</Loaded>
     </Panel>
   )
 }

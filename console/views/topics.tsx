@@ -35,18 +35,8 @@ const columns: readonly Column<TopicRow>[] = [
   },
   { title: 'State', value: troubleOf, show: (topic) => <State topic={topic} /> },
   { title: 'Partitions', value: ({ partitions }) => partitions, number: true },
-  {
-    title: 'Replication factor',
-    value: (topic) => topic.replicationFactor,
-    number: true,
-    minor: true,
-  },
-  {
-    title: 'Messages',
-    value: (topic) => topic.records,
-    show: (t) => count(t.records),
-    number: true,
-  },
+  { title: 'Replication factor', value: (topic) => topic.replicationFactor, number: true, minor: true },
+  { title: 'Messages', value: (topic) => topic.records, show: (t) => count(t.records), number: true },
   { title: 'Size', value: (topic) => topic.bytes, show: (t) => bytes(t.bytes), number: true },
   { title: 'Cleanup policy', value: ({ cleanupPolicy }) => cleanupPolicy, minor: true },
 ]
@@ -106,15 +96,7 @@ function Found({ rows, search }: { readonly rows: readonly TopicRow[]; readonly 
   if (found.length === 0) {
     return <Empty title={`No topic has “${search}” in its name`} />
   }
-  return (
-    <SortedTable
-      label="Topics"
-      columns={columns}
-      rows={found}
-      keyOf={({ name }) => name}
-      first={search}
-    />
-  )
+  return <SortedTable label="Topics" columns={columns} rows={found} keyOf={({ name }) => name} first={search} />
 }
 
 /** The larger, the worse. */
@@ -125,7 +107,6 @@ function troubleOf({ offline, underReplicated }: TopicRow): number {
 function State({ topic }: { readonly topic: TopicRow }) {
   const { offline, underReplicated } = topic
   if (offline > 0) return <span class="mark bad">{count(offline)} offline</span>
-  if (underReplicated > 0)
-    return <span class="mark warn">{count(underReplicated)} under-replicated</span>
+  if (underReplicated > 0) return <span class="mark warn">{count(underReplicated)} under-replicated</span>
   return <span class="mark good">in sync</span>
 }

@@ -40,11 +40,7 @@ export function Transaction({ id }: { readonly id: string }) {
     >
       <Loaded answer={answer}>{(detail) => <About transaction={detail} />}</Loaded>
       {aborting && (
-        <AbortTransaction
-          transaction={aborting}
-          onDone={answer.again}
-          onClose={() => setAborting(undefined)}
-        />
+        <AbortTransaction transaction={aborting} onDone={answer.again} onClose={() => setAborting(undefined)} />
       )}
     </Page>
   )
@@ -55,8 +51,8 @@ function About({ transaction }: { readonly transaction: TransactionDetail }) {
   return (
     <>
       <p class="lead">
-        <TransactionState state={state} />: {summary(transaction)} Producer {producerId}, epoch{' '}
-        {producerEpoch}; the coordinator is node {coordinator}.
+        <TransactionState state={state} />: {summary(transaction)} Producer {producerId}, epoch {producerEpoch}; the
+        coordinator is node {coordinator}.
       </p>
       <Panel title="Partitions">
         {partitionsDetail.length === 0 ? (
@@ -76,8 +72,7 @@ function About({ transaction }: { readonly transaction: TransactionDetail }) {
 
 function summary({ state, openMs, timeoutMs }: TransactionDetail): string {
   if (openMs === null) return 'no transaction is open.'
-  if (state === 'Ongoing')
-    return `open for ${duration(openMs)}, with a timeout of ${duration(timeoutMs)}.`
+  if (state === 'Ongoing') return `open for ${duration(openMs)}, with a timeout of ${duration(timeoutMs)}.`
   const outcome = state === 'PrepareCommit' ? 'committed' : 'aborted'
   return `${outcome}, and the partitions below still need their marker.`
 }
@@ -106,8 +101,5 @@ const columns: readonly Column<TransactionDetail['partitionsDetail'][number]>[] 
     number: true,
     minor: true,
   },
-  {
-    title: 'Holds it back',
-    value: ({ holdsBack }) => (holdsBack === null ? UNKNOWN : holdsBack ? 'yes' : 'no'),
-  },
+  { title: 'Holds it back', value: ({ holdsBack }) => (holdsBack === null ? UNKNOWN : holdsBack ? 'yes' : 'no') },
 ]

@@ -27,12 +27,7 @@ const SCOPES = [
     none: 'No transaction has been open for over a minute',
     filter: { olderThanMs: 60_000 },
   },
-  {
-    name: 'all',
-    label: 'All transactional IDs',
-    none: 'There are no transactional IDs yet',
-    filter: { all: true },
-  },
+  { name: 'all', label: 'All transactional IDs', none: 'There are no transactional IDs yet', filter: { all: true } },
 ] as const
 
 export function Transactions({ path, query }: ViewProps) {
@@ -71,15 +66,9 @@ function List(props: { readonly scope: (typeof SCOPES)[number]; readonly search:
           done={(text) => changeQuery(['transactions'], { search: text })}
         />
       </div>
-      <Loaded answer={page}>
-        {(data) => <Found page={data} none={none} onAbort={setAborting} />}
-      </Loaded>
+      <Loaded answer={page}>{(data) => <Found page={data} none={none} onAbort={setAborting} />}</Loaded>
       {aborting && (
-        <AbortTransaction
-          transaction={aborting}
-          onDone={page.again}
-          onClose={() => setAborting(undefined)}
-        />
+        <AbortTransaction transaction={aborting} onDone={page.again} onClose={() => setAborting(undefined)} />
       )}
     </Page>
   )
@@ -94,14 +83,11 @@ function Found(props: {
   return (
     <>
       {!complete && (
-        <Caveat>
-          This list is incomplete: a transaction coordinator is unavailable, so its IDs are missing.
-        </Caveat>
+        <Caveat>This list is incomplete: a transaction coordinator is unavailable, so its IDs are missing.</Caveat>
       )}
       {next !== null && (
         <Caveat>
-          These are the first {count(transactions.length)} of {count(total)} by ID. Search or filter
-          to see others.
+          These are the first {count(transactions.length)} of {count(total)} by ID. Search or filter to see others.
         </Caveat>
       )}
       {transactions.length > 0 && (
@@ -113,9 +99,7 @@ function Found(props: {
         />
       )}
       {transactions.length === 0 && complete && (
-        <Empty title={props.none}>
-          A producer with a transactional.id appears here while its transaction is open.
-        </Empty>
+        <Empty title={props.none}>A producer with a transactional.id appears here while its transaction is open.</Empty>
       )}
     </>
   )
@@ -135,20 +119,9 @@ function columns(onAbort: (one: TransactionRow) => void): readonly Column<Transa
       show: (t) => (t.openMs === null ? UNKNOWN : duration(t.openMs)),
       number: true,
     },
-    {
-      title: 'Timeout',
-      value: (t) => t.timeoutMs,
-      show: (t) => duration(t.timeoutMs),
-      number: true,
-      minor: true,
-    },
+    { title: 'Timeout', value: (t) => t.timeoutMs, show: (t) => duration(t.timeoutMs), number: true, minor: true },
     { title: 'Partitions', value: (t) => t.partitions, number: true },
-    {
-      title: 'Coordinator',
-      value: (t) => t.coordinator,
-      show: (t) => `node ${t.coordinator}`,
-      minor: true,
-    },
+    { title: 'Coordinator', value: (t) => t.coordinator, show: (t) => `node ${t.coordinator}`, minor: true },
     { title: 'Actions', show: (t) => <AbortButton transaction={t} onAbort={onAbort} /> },
   ]
 }

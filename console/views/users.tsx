@@ -18,9 +18,7 @@ import type { ViewProps } from './views.ts'
 
 const AGAIN_MS = 15_000
 
-type Open =
-  | { readonly dialog: 'create' }
-  | { readonly dialog: 'password' | 'delete'; readonly name: string }
+type Open = { readonly dialog: 'create' } | { readonly dialog: 'password' | 'delete'; readonly name: string }
 
 export function Users({ query: { search = '' } }: ViewProps) {
   const users = useAnswer('users', (api, signal) => api.get('/users', {}, signal), AGAIN_MS)
@@ -29,10 +27,7 @@ export function Users({ query: { search = '' } }: ViewProps) {
   const columns: readonly Column<UserRow>[] = [
     { title: 'User', value: ({ name }) => name, show: ({ name }) => <Name text={name} /> },
     { title: 'SASL mechanisms', value: ({ mechanisms }) => mechanisms.join(', '), minor: true },
-    {
-      title: 'ACLs',
-      show: ({ name }) => <a href={href(['acls'], { principal: `User:${name}` })}>Show ACLs</a>,
-    },
+    { title: 'ACLs', show: ({ name }) => <a href={href(['acls'], { principal: `User:${name}` })}>Show ACLs</a> },
     actionsColumn(({ name }) => visibleName(name), {
       'Change password': ({ name }) => setOpen({ dialog: 'password', name }),
       Delete: ({ name }) => setOpen({ dialog: 'delete', name }),
@@ -48,15 +43,10 @@ export function Users({ query: { search = '' } }: ViewProps) {
       }
     >
       <p class="lead">
-        These users authenticate with SASL/SCRAM or SASL/PLAIN. Principals from mTLS or OAuth are
-        not listed here.
+        These users authenticate with SASL/SCRAM or SASL/PLAIN. Principals from mTLS or OAuth are not listed here.
       </p>
       <div class="tools">
-        <Search
-          label="Find a user"
-          value={search}
-          onChange={(text) => changeQuery(['users'], { search: text })}
-        />
+        <Search label="Find a user" value={search} onChange={(text) => changeQuery(['users'], { search: text })} />
       </div>
       <Loaded answer={users}>
         {({ users: all }) => {
@@ -64,15 +54,7 @@ export function Users({ query: { search = '' } }: ViewProps) {
           if (found.length === 0) {
             return <Empty title={all.length === 0 ? 'There are no users yet' : 'No user matches'} />
           }
-          return (
-            <SortedTable
-              label="Users"
-              columns={columns}
-              rows={found}
-              keyOf={({ name }) => name}
-              first={search}
-            />
-          )
+          return <SortedTable label="Users" columns={columns} rows={found} keyOf={({ name }) => name} first={search} />
         }}
       </Loaded>
       {open?.dialog === 'create' && <PasswordDialog existing={undefined} {...dialogProps} />}
@@ -88,11 +70,7 @@ interface DialogProps {
 }
 
 /** Without an `existing` user, it creates one. */
-function PasswordDialog({
-  existing,
-  onDone,
-  onClose,
-}: DialogProps & { readonly existing: string | undefined }) {
+function PasswordDialog({ existing, onDone, onClose }: DialogProps & { readonly existing: string | undefined }) {
   const { api, done } = useApp()
   const [name, setName] = useState(existing ?? '')
   const [password, setPassword] = useState('')
@@ -121,9 +99,7 @@ function PasswordDialog({
       act={act}
       onClose={onClose}
     >
-      {!isSecureContext && (
-        <p class="problem">This page does not use TLS, so the password is sent unencrypted.</p>
-      )}
+      {!isSecureContext && <p class="problem">This page does not use TLS, so the password is sent unencrypted.</p>}
       {isNew ? (
         <Field label="User name" help="In ACLs, the principal is User: followed by this name.">
           <input
@@ -152,16 +128,10 @@ function DeleteUser({ name, onDone, onClose }: DialogProps & { readonly name: st
     onDone()
   }
   return (
-    <FormDialog
-      title={`Delete user ${visibleName(name)}?`}
-      action="Delete"
-      danger
-      act={act}
-      onClose={onClose}
-    >
+    <FormDialog title={`Delete user ${visibleName(name)}?`} action="Delete" danger act={act} onClose={onClose}>
       <p>
-        The user can no longer authenticate, and its delegation tokens are deleted. Its ACLs and
-        quotas are kept, and apply to a new user with the same name.
+        The user can no longer authenticate, and its delegation tokens are deleted. Its ACLs and quotas are kept, and
+        apply to a new user with the same name.
       </p>
       {login.who.value?.principal === `User:${name}` && (
         <p class="problem">You are logged in as this user, and will lose access.</p>

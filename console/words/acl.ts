@@ -7,39 +7,16 @@ export const CLUSTER_RESOURCE_NAME = 'kafka-cluster'
 
 /** With the operations that Kafka checks on each; `all` is valid for every type. */
 export const ACL_RESOURCES: Readonly<
-  Record<
-    Acl['resource'],
-    { readonly label: string; readonly operations: readonly Acl['operation'][] }
-  >
+  Record<Acl['resource'], { readonly label: string; readonly operations: readonly Acl['operation'][] }>
 > = {
   topic: {
     label: 'Topic',
-    operations: [
-      'read',
-      'write',
-      'create',
-      'delete',
-      'alter',
-      'describe',
-      'describeConfigs',
-      'alterConfigs',
-    ],
+    operations: ['read', 'write', 'create', 'delete', 'alter', 'describe', 'describeConfigs', 'alterConfigs'],
   },
-  group: {
-    label: 'Group',
-    operations: ['read', 'delete', 'describe', 'describeConfigs', 'alterConfigs'],
-  },
+  group: { label: 'Group', operations: ['read', 'delete', 'describe', 'describeConfigs', 'alterConfigs'] },
   cluster: {
     label: 'Cluster',
-    operations: [
-      'create',
-      'alter',
-      'describe',
-      'clusterAction',
-      'describeConfigs',
-      'alterConfigs',
-      'idempotentWrite',
-    ],
+    operations: ['create', 'alter', 'describe', 'clusterAction', 'describeConfigs', 'alterConfigs', 'idempotentWrite'],
   },
   transactionalId: { label: 'Transactional ID', operations: ['write', 'describe'] },
   delegationToken: { label: 'Delegation token', operations: ['describe'] },
@@ -52,15 +29,7 @@ export function aclLabel(word: Acl['operation'] | Acl['permission']): string {
 }
 
 /** Equal for equal ACLs only. */
-export function aclKey({
-  principal,
-  host,
-  permission,
-  operation,
-  resource,
-  name,
-  prefix,
-}: Acl): string {
+export function aclKey({ principal, host, permission, operation, resource, name, prefix }: Acl): string {
   return JSON.stringify([principal, host, permission, operation, resource, name, prefix])
 }
 

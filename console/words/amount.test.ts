@@ -6,8 +6,7 @@ import type { ConfigEntry } from '../api/types.ts'
 import { amountOf } from './amount.ts'
 
 test('by unit, or by name', () => {
-  const of = (name: string, value: string | null, unit?: ConfigEntry['unit']) =>
-    amountOf({ name, value, unit })
+  const of = (name: string, value: string | null, unit?: ConfigEntry['unit']) => amountOf({ name, value, unit })
   assert.equal(of('retention.ms', '604800000'), '7 d')
   assert.equal(of('segment.bytes', '1073741824'), '1.07 GB')
   assert.equal(of('anything', '90000', 'ms'), '1 min 30 s')

@@ -5,9 +5,7 @@ import { count } from './format.ts'
 const TOPICS_MAX = 5
 const RANGES_MAX = 8
 
-export function assignmentText(
-  partitions: readonly { readonly topic: string; readonly partition: number }[],
-): string {
+export function assignmentText(partitions: readonly { readonly topic: string; readonly partition: number }[]): string {
   const byTopic = new Map<string, number[]>()
   for (const { topic, partition } of partitions) {
     if (!byTopic.has(topic)) byTopic.set(topic, [])
@@ -26,8 +24,6 @@ function rangesText(partitions: readonly number[]): string {
     if (range?.last === partition - 1) range.last = partition
     else ranges.push({ first: partition, last: partition })
   }
-  const shown = ranges
-    .slice(0, RANGES_MAX)
-    .map(({ first, last }) => (first === last ? `${first}` : `${first}–${last}`))
+  const shown = ranges.slice(0, RANGES_MAX).map(({ first, last }) => (first === last ? `${first}` : `${first}–${last}`))
   return [...shown, ...(ranges.length > RANGES_MAX ? ['…'] : [])].join(', ')
 }

@@ -53,8 +53,7 @@ export function bytesOf(data: NonNullable<Data>): Uint8Array {
   return Uint8Array.from(atob(data.base64), (char) => char.charCodeAt(0))
 }
 
-const hexOf = (bytes: Uint8Array): string[] =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))
+const hexOf = (bytes: Uint8Array): string[] => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))
 
 /** 16 bytes a line: where they are, their digits, and what of them is text. */
 function hexadecimal(bytes: Uint8Array): string {
@@ -62,9 +61,7 @@ function hexadecimal(bytes: Uint8Array): string {
   for (let at = 0; at < bytes.length; at += 16) {
     const row = bytes.subarray(at, at + 16)
     const place = at.toString(16).padStart(6, '0')
-    const text = Array.from(row, (byte) =>
-      byte >= 32 && byte < 127 ? String.fromCharCode(byte) : '·',
-    ).join('')
+    const text = Array.from(row, (byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : '·')).join('')
     lines.push(`${place}  ${hexOf(row).join(' ').padEnd(47)}  ${text}`)
   }
   return lines.join('\n')

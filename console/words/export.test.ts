@@ -29,23 +29,14 @@ test('`chronik produce --json` reads the exact records from JSON lines', () => {
       value: bytes('{"id":1234567890123456789}\r\n'),
       headers: [header(bytes('a')), header(null)],
     },
-    {
-      ...blank,
-      key: bytes('\xff'),
-      value: bytes('\0'),
-      headers: [header(bytes('\xc3\xa9')), header(bytes('\xfe'))],
-    },
+    { ...blank, key: bytes('\xff'), value: bytes('\0'), headers: [header(bytes('\xc3\xa9')), header(bytes('\xfe'))] },
   ]) {
     const [line = ''] = jsonLines('t', [recordJson(record)])
     const read = recordFromJson(line, 1, { topic: 't', partition: undefined, headers: [] })
-    const [got, wanted] = [read, record].map(
-      ({ key, value, headers = [], partition, timestampMs }) => [
-        ...[key ?? null, value ?? null, ...headers.flatMap((one) => [one.key, one.value])].map(
-          plain,
-        ),
-        ...[partition, timestampMs],
-      ],
-    )
+    const [got, wanted] = [read, record].map(({ key, value, headers = [], partition, timestampMs }) => [
+      ...[key ?? null, value ?? null, ...headers.flatMap((one) => [one.key, one.value])].map(plain),
+      ...[partition, timestampMs],
+    ])
     assert.deepEqual(got, wanted)
   }
 })
@@ -53,23 +44,10 @@ test('`chronik produce --json` reads the exact records from JSON lines', () => {
 test('CSV quotes all text, and guards what a spreadsheet would run or round', () => {
   const row = (value: string): string | undefined =>
     csvLines('t', [recordJson({ ...blank, value: Buffer.from(value) })])[1]
-  const rowWith = (cell: string): string =>
-    `"t",1,7,1970-01-01T00:00:01.000Z,"",${cell},"",null,text\r\n`
+  const rowWith = (cell: string): string => `"t",1,7,1970-01-01T00:00:01.000Z,"",${cell},"",null,text\r\n`
   assert.equal(row('a,"b"\nc'), rowWith('"a,""b""\nc"'))
   assert.equal(row('12'), rowWith('"12"'))
-  for (const text of [
-    '=1+1',
-    '+1',
-    '-1',
-    '@A1',
-    '\t1',
-    '\r1',
-    ' =1',
-    '＝1',
-    "'a",
-    '007',
-    '1234567890123456789',
-  ]) {
+  for (const text of ['=1+1', '+1', '-1', '@A1', '\t1', '\r1', ' =1', '＝1', "'a", '007', '1234567890123456789']) {
     assert.equal(row(text), rowWith(`"'${text}"`))
   }
   const base64 = csvLines('-t', [recordJson({ ...blank, key: bytes('\xf8') })])[1]
@@ -85,11 +63,6 @@ test('decoded keys and values are exported as they are shown, unless the raw byt
   } as const
   const decoded = `"key":7,"keyFormat":"int32","value":${json},"valueSchema":{"id":1,"type":"AVRO"}}\n`
   assert.ok(jsonLines('t', [record])[0]!.endsWith(decoded))
-  assert.ok(
-    csvLines('t', [record])[1]!.endsWith(',"7","{""id"":9007199254740993}","",int32,json\r\n'),
-  )
-  assert.match(
-    jsonLines('t', [undecoded(record)])[0]!,
-    /"keyBase64":"AAAABw==","valueBase64":"AAAAAAEC"/,
-  )
+  assert.ok(csvLines('t', [record])[1]!.endsWith(',"7","{""id"":9007199254740993}","",int32,json\r\n'))
+  assert.match(jsonLines('t', [undecoded(record)])[0]!, /"keyBase64":"AAAABw==","valueBase64":"AAAAAAEC"/)
 })

@@ -6,11 +6,7 @@ import { bytesOf } from './data.ts'
 type Part = 'key' | 'value'
 
 /** The record without what was decoded, so that an export has its exact bytes. */
-export function undecoded({
-  keyDecoded: _key,
-  valueDecoded: _value,
-  ...raw
-}: RecordRow): RecordRow {
+export function undecoded({ keyDecoded: _key, valueDecoded: _value, ...raw }: RecordRow): RecordRow {
   return raw
 }
 
@@ -37,9 +33,7 @@ function partMembers(record: RecordRow, part: Part): string {
     return membersOf({ ...contentField(part, record[part]), [`${part}Error`]: error })
   }
   const about =
-    format === undefined
-      ? { [`${part}Schema`]: { id, guid, type, message } }
-      : { [`${part}Format`]: format }
+    format === undefined ? { [`${part}Schema`]: { id, guid, type, message } } : { [`${part}Format`]: format }
   return `"${part}":${json},${membersOf(about)}`
 }
 
@@ -88,26 +82,19 @@ export function csvLines(topic: string, records: readonly RecordRow[]): string[]
   return [`${BYTE_ORDER_MARK}${COLUMNS}\r\n`, ...rows.map((cells) => `${cells.join(',')}\r\n`)]
 }
 
-function cellOf(
-  record: RecordRow,
-  part: Part,
-): { readonly content: string; readonly encoding: string } {
+function cellOf(record: RecordRow, part: Part): { readonly content: string; readonly encoding: string } {
   const data = record[part]
   const { json, format } = record[`${part}Decoded`] ?? {}
   if (json !== undefined && format === undefined) return { content: json, encoding: 'json' }
   if (json !== undefined) return { content: json.replaceAll('"', ''), encoding: format! }
   if (data === null) return { content: '', encoding: 'null' }
-  return 'text' in data
-    ? { content: data.text, encoding: 'text' }
-    : { content: data.base64, encoding: 'base64' }
+  return 'text' in data ? { content: data.text, encoding: 'text' } : { content: data.base64, encoding: 'base64' }
 }
 
 function timeCell({ timestampMs, exactTimestamp }: RecordRow): string {
   if (timestampMs === -1) return ''
   const date = new Date(timestampMs)
-  return Number.isNaN(date.getTime())
-    ? textCell(exactTimestamp ?? String(timestampMs))
-    : date.toISOString()
+  return Number.isNaN(date.getTime()) ? textCell(exactTimestamp ?? String(timestampMs)) : date.toISOString()
 }
 
 /** What a spreadsheet would run as a formula; the full-width signs count in East Asian locales. */

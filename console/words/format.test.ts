@@ -2,16 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  ago,
-  bytes,
-  bytesPerSecond,
-  count,
-  duration,
-  many,
-  milliseconds,
-  perSecond,
-} from './format.ts'
+import { ago, bytes, bytesPerSecond, count, duration, many, milliseconds, perSecond } from './format.ts'
 
 test('three digits and a unit', () => {
   const sizes = [0, 999, 1000, 1234, 999_499, 999_500, 12_345_678, 3.4e15, 5e18]

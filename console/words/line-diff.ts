@@ -35,10 +35,7 @@ function middleDiff(a: readonly string[], b: readonly string[]): DiffLine[] {
     for (let x = a.length - 1; x >= 0; x--) {
       for (let y = b.length - 1; y >= 0; y--) {
         const at = x * width + y
-        common[at] =
-          a[x] === b[y]
-            ? common[at + width + 1]! + 1
-            : Math.max(common[at + width]!, common[at + 1]!)
+        common[at] = a[x] === b[y] ? common[at + width + 1]! + 1 : Math.max(common[at + width]!, common[at + 1]!)
       }
     }
     while (i < a.length && j < b.length) {
@@ -46,8 +43,7 @@ function middleDiff(a: readonly string[], b: readonly string[]): DiffLine[] {
       if (a[i] === b[j]) {
         lines.push({ change: 'same', text: a[i++]! })
         j++
-      } else if (common[at + width]! >= common[at + 1]!)
-        lines.push({ change: 'removed', text: a[i++]! })
+      } else if (common[at + width]! >= common[at + 1]!) lines.push({ change: 'removed', text: a[i++]! })
       else lines.push({ change: 'added', text: b[j++]! })
     }
   }

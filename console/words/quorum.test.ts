@@ -29,14 +29,7 @@ function cluster(
       replicas: 0,
       behind: 0,
     })),
-    partitions: {
-      topics: 1,
-      total: 3,
-      underReplicated: 0,
-      underMinInSync: 0,
-      offline: 0,
-      ...partitions,
-    },
+    partitions: { topics: 1, total: 3, underReplicated: 0, underMinInSync: 0, offline: 0, ...partitions },
   }
 }
 
@@ -61,26 +54,18 @@ test('what more failures would do', () => {
   )
   assert.match(said(cluster([up, up, up, up, up])), /Two nodes can fail/)
   assert.match(said(cluster([up, up, up, up, down])), /^warn.*One more node can fail/)
-  assert.match(
-    said(cluster([up, up, up], {}, 1, 0)),
-    /One more node failure would stop writes to some topics/,
-  )
+  assert.match(said(cluster([up, up, up], {}, 1, 0)), /One more node failure would stop writes to some topics/)
   assert.match(said(cluster([up])), /^good: The node is up\. .*no redundancy/)
 })
 
 test('partitions without a leader are not talked over', () => {
-  assert.match(
-    said(cluster([true, true, true], { offline: 2 })),
-    /^bad.* 2 of 3 partitions are offline/,
-  )
+  assert.match(said(cluster([true, true, true], { offline: 2 })), /^bad.* 2 of 3 partitions are offline/)
   assert.match(said(cluster([true, true, true], {}, null)), /^warn.*controller election/)
 })
 
 test('troubles say why, and what follows', () => {
   assert.deepEqual(troublesOf(cluster([true, true, true])), [])
-  const [first = '', second = ''] = troublesOf(
-    cluster([true, false, true], { underReplicated: 3, underMinInSync: 1 }),
-  )
+  const [first = '', second = ''] = troublesOf(cluster([true, false, true], { underReplicated: 3, underMinInSync: 1 }))
   assert.match(first, /^1 partition rejects writes with acks=all/)
   assert.match(second, /^3 partitions are under-replicated: node 2 is down/)
   assert.match(troublesOf(cluster([true, true], { underReplicated: 1 }))[0] ?? '', /catching up/)
@@ -91,9 +76,7 @@ test('troubles say why, and what follows', () => {
 test('only metadata voters count towards the quorum', () => {
   const withLearners = (up: readonly boolean[]): ClusterStatus => {
     const status = cluster(up)
-    const nodes = status.nodes.map(
-      (node) => ({ ...node, role: node.nodeId <= 3 ? 'voter' : 'learner' }) as const,
-    )
+    const nodes = status.nodes.map((node) => ({ ...node, role: node.nodeId <= 3 ? 'voter' : 'learner' }) as const)
     return { ...status, nodes }
   }
   assert.match(verdictOf(withLearners([true, true, false, false])).detail, /^Writes are accepted/)
@@ -113,10 +96,7 @@ test('with shards, it counts machines', () => {
     }))
     return said({ ...status, nodes })
   }
-  assert.match(
-    sharded([true, true, true, true, true, true], 1),
-    /^good: 3 of 3 machines.*One machine can fail/,
-  )
+  assert.match(sharded([true, true, true, true, true, true], 1), /^good: 3 of 3 machines.*One machine can fail/)
   assert.match(sharded([true, true, false, true, true, false], 0), /^warn: 2 of 3 machines/)
   assert.match(sharded([true, true, true, true, true, false], 0), /^warn: 5 of 6 shards/)
 })

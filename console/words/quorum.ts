@@ -52,16 +52,9 @@ export function verdictOf({ nodes, partitions, controller, spareNodes }: Cluster
     }
   }
   if (controller.leader === null) {
-    return {
-      mood: 'warn',
-      headline,
-      detail: 'A controller election is in progress.',
-    }
+    return { mood: 'warn', headline, detail: 'A controller election is in progress.' }
   }
-  return {
-    headline,
-    ...outlook(machines.length, up, { unit, spareVoters: votersUp - majority, spare: spareNodes }),
-  }
+  return { headline, ...outlook(machines.length, up, { unit, spareVoters: votersUp - majority, spare: spareNodes }) }
 }
 
 function headlineOf(
@@ -78,11 +71,7 @@ function headlineOf(
 function outlook(
   total: number,
   up: number,
-  {
-    unit,
-    spareVoters,
-    spare,
-  }: { readonly unit: string; readonly spareVoters: number; readonly spare: number },
+  { unit, spareVoters, spare }: { readonly unit: string; readonly spareVoters: number; readonly spare: number },
 ): Pick<Verdict, 'mood' | 'detail'> {
   if (total === 1) {
     return {
@@ -98,10 +87,7 @@ function outlook(
   const all = up === total
   const number = ['', 'One', 'Two', 'Three'][spare] ?? String(spare)
   const more = `${number} ${all ? '' : 'more '}${unit}${spare === 1 ? '' : 's'}`
-  return {
-    mood: all ? 'good' : 'warn',
-    detail: `Writes are accepted. ${more} can fail without stopping them.`,
-  }
+  return { mood: all ? 'good' : 'warn', detail: `Writes are accepted. ${more} can fail without stopping them.` }
 }
 
 /** What is not as it should be, most pressing first; each says why, or what follows. */
@@ -122,9 +108,7 @@ export function troublesOf({ nodes, partitions, joining }: ClusterStatus): strin
   }
   if (draining.length > 0) {
     const lead = draining.length === 1 ? 'it leads' : 'they lead'
-    troubles.push(
-      `Node ${listed(draining)} drained: ${lead} no partitions until the drain is undone.`,
-    )
+    troubles.push(`Node ${listed(draining)} drained: ${lead} no partitions until the drain is undone.`)
   }
   const leaving = nodes.filter((node) => node.leaving === true)
   if (leaving.length > 0) troubles.push(`Node ${listed(leaving)} being removed.`)

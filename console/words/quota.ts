@@ -17,12 +17,7 @@ export interface QuotaType {
 export const QUOTA_TYPES: readonly QuotaType[] = [
   { name: 'producer_byte_rate', label: 'Produce rate', unit: ' B/s', help: 'bytes per second' },
   { name: 'consumer_byte_rate', label: 'Consume rate', unit: ' B/s', help: 'bytes per second' },
-  {
-    name: 'request_percentage',
-    label: 'Request time',
-    unit: '%',
-    help: "percent of a node's event loop",
-  },
+  { name: 'request_percentage', label: 'Request time', unit: '%', help: "percent of a node's event loop" },
   {
     name: 'controller_mutation_rate',
     label: 'Mutation rate',
@@ -52,9 +47,7 @@ export function entityText(entity: QuotaRow['entity']): string {
     .flatMap((type) => {
       const name = entity[type]
       if (name === undefined) return []
-      return name === null
-        ? `default ${ENTITY_NOUNS[type]}`
-        : `${ENTITY_NOUNS[type]} ${visibleName(name)}`
+      return name === null ? `default ${ENTITY_NOUNS[type]}` : `${ENTITY_NOUNS[type]} ${visibleName(name)}`
     })
     .join(', ')
 }

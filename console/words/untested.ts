@@ -14,9 +14,7 @@ export function untestedNotes(search: Search, counts: ScanCounts): string[] {
     notes.push('The JSON field value is not applied until you name the JSON field.')
   }
   if (undecoded > 0) {
-    notes.push(
-      `${many(undecoded, 'message')} could not be decoded, so the filters saw only the raw bytes.`,
-    )
+    notes.push(`${many(undecoded, 'message')} could not be decoded, so the filters saw only the raw bytes.`)
   }
   if (untested !== undefined) {
     notes.push(

@@ -14,9 +14,7 @@ export function namePieces(name: string): NamePiece[] {
   if (name === '') return [{ text: '(empty)', isMark: true }]
   return name
     .split(INVISIBLE)
-    .map((text, i) =>
-      i % 2 === 0 ? { text, isMark: false } : { text: markOf(text), isMark: true },
-    )
+    .map((text, i) => (i % 2 === 0 ? { text, isMark: false } : { text: markOf(text), isMark: true }))
     .filter(({ text }) => text !== '')
 }
 

@@ -12,7 +12,5 @@ test('times are those of the one who types, and are shown as understood', () => 
   assert.match(understood('01.12.2026'), /2026-12-01 or 2026-01-12/)
   const before = Date.now()
   const hourAgo = readTime('-1h')
-  assert(
-    hourAgo.ok && hourAgo.timeMs >= before - 3_600_000 && hourAgo.timeMs <= Date.now() - 3_600_000,
-  )
+  assert(hourAgo.ok && hourAgo.timeMs >= before - 3_600_000 && hourAgo.timeMs <= Date.now() - 3_600_000)
 })

@@ -4,10 +4,7 @@ import { parsePointInTime, type PointInTime } from '../../src/base/point-in-time
 import { moment } from './format.ts'
 
 export function readTime(text: string): PointInTime {
-  return parsePointInTime(text, {
-    nowMs: Date.now(),
-    offsetMs: (atMs) => -new Date(atMs).getTimezoneOffset() * 60_000,
-  })
+  return parsePointInTime(text, { nowMs: Date.now(), offsetMs: (atMs) => -new Date(atMs).getTimezoneOffset() * 60_000 })
 }
 
 /** How `text` is understood, or why it is not. */

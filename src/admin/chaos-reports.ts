@@ -45,9 +45,7 @@ export class ChaosReports {
       known.set(key, this.#known.has(key) ? this.#known.get(key) : await this.#summary(name))
     }
     this.#known = known
-    return [...known.values()]
-      .filter((summary) => summary !== undefined)
-      .toSorted((a, b) => b.startedMs - a.startedMs)
+    return [...known.values()].filter((summary) => summary !== undefined).toSorted((a, b) => b.startedMs - a.startedMs)
   }
 
   /** Undefined: there is no such report. Fails with DiskError. */

@@ -156,12 +156,10 @@ export interface PartitionView {
 }
 
 /** A new replica that is still catching up is no voter, so it makes no partition under-replicated. */
-export const votingReplicas = (
-  partition: Pick<PartitionView, 'replicas' | 'reassignment'>,
-): readonly number[] => partition.reassignment?.voters ?? partition.replicas
+export const votingReplicas = (partition: Pick<PartitionView, 'replicas' | 'reassignment'>): readonly number[] =>
+  partition.reassignment?.voters ?? partition.replicas
 
-export const isOffline = ({ leader, switching }: PartitionView): boolean =>
-  leader === null && switching !== true
+export const isOffline = ({ leader, switching }: PartitionView): boolean => leader === null && switching !== true
 
 export const isUnderReplicated = (partition: PartitionView): boolean =>
   votingReplicas(partition).some((nodeId) => !partition.isr.includes(nodeId))

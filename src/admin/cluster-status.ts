@@ -124,10 +124,7 @@ export async function pageOf(
   // Every topic has a partition, so a page has no more topics than partitions, and the one that it goes on in.
   const names =
     topic === undefined
-      ? await firstNames(turns, [...admin.topics()].filter(shows), {
-          from: after?.topic,
-          limit: limit + 2,
-        })
+      ? await firstNames(turns, [...admin.topics()].filter(shows), { from: after?.topic, limit: limit + 2 })
       : after === undefined || topic >= after.topic
         ? [topic]
         : []

@@ -44,9 +44,7 @@ export function answerConsole(
   if (plain === undefined || contentType === undefined) {
     return path === '/' ? NOT_BUILT : undefined
   }
-  const zipped = /\bgzip\b/.test(headers['accept-encoding'] ?? '')
-    ? files.get(`${name}.gz`)
-    : undefined
+  const zipped = /\bgzip\b/.test(headers['accept-encoding'] ?? '') ? files.get(`${name}.gz`) : undefined
   return {
     status: 200,
     contentType,

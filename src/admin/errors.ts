@@ -98,10 +98,7 @@ export class ApiError extends Error {
 }
 
 /** `hint` is appended to the message. */
-export function errorResponse(
-  { status, code, message, more, headers }: ApiError,
-  hint = '',
-): HttpResponse {
+export function errorResponse({ status, code, message, more, headers }: ApiError, hint = ''): HttpResponse {
   return { ...errorAnswer(status, code, `${message}${hint}`, more), headers }
 }
 

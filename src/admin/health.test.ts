@@ -13,11 +13,8 @@ import { callersWith } from './testing/callers-with.ts'
 
 test('livez is about the process, readyz about serving', () => {
   const answer = (path: string, reason?: string, method = 'GET') =>
-    answerHealth({ method, path, query: '' }, () =>
-      reason === undefined ? { ready: true } : { ready: false, reason },
-    )
-  const ask = (path: string, reason?: string, method?: string) =>
-    answer(path, reason, method)?.status
+    answerHealth({ method, path, query: '' }, () => (reason === undefined ? { ready: true } : { ready: false, reason }))
+  const ask = (path: string, reason?: string, method?: string) => answer(path, reason, method)?.status
   assert.equal(ask('/livez'), 200)
   assert.equal(ask('/livez', 'starting'), 200)
   assert.equal(ask('/readyz'), 200)
@@ -88,8 +85,5 @@ test('where others keep all connections, health alone is answered', async () => 
     const { status } = await api({ method: 'GET', path, ...rest, crowded: true })
     return status
   }
-  assert.deepEqual(
-    await Promise.all(['/livez', '/readyz', '/metrics', '/'].map(ask)),
-    [200, 200, 503, 503],
-  )
+  assert.deepEqual(await Promise.all(['/livez', '/readyz', '/metrics', '/'].map(ask)), [200, 200, 503, 503])
 })

@@ -23,8 +23,7 @@ const logged: string[] = []
 before(async () => {
   const api = httpApi({
     authorizer: ALLOWS_ALL,
-    readiness: () =>
-      admin === undefined ? { ready: false, reason: 'waiting for node 2' } : { ready: true },
+    readiness: () => (admin === undefined ? { ready: false, reason: 'waiting for node 2' } : { ready: true }),
     here: () => (admin === undefined ? undefined : hereWith(admin)),
     guard: { access: 'loopback', names: new Set() },
     callers: callersWith(),
@@ -54,18 +53,11 @@ function ask(
   body?: unknown,
   headers: Readonly<Record<string, string>> = {},
 ): Promise<Answer> {
-  const text =
-    body === undefined ? undefined : typeof body === 'string' ? body : JSON.stringify(body)
+  const text = body === undefined ? undefined : typeof body === 'string' ? body : JSON.stringify(body)
   const type = text === undefined ? {} : { 'content-type': 'application/json' }
   return new Promise((resolve, reject) => {
     const sent = request(
-      {
-        port: listener.address.port,
-        host: '127.0.0.1',
-        method,
-        path,
-        headers: { ...type, ...headers },
-      },
+      { port: listener.address.port, host: '127.0.0.1', method, path, headers: { ...type, ...headers } },
       (response) => {
         let received = ''
         response.on('data', (chunk: Buffer) => (received += chunk.toString()))
@@ -101,19 +93,10 @@ describe('status', () => {
       .addTopic('b', { leader: 2, replicas: [2], isr: [2], minInSync: 1 })
     const { status, body } = await get('')
     assert.equal(status, 200)
-    const { clusterId, nodeId, controller, nodes, partitions, ...rest } = body as Record<
-      string,
-      unknown
-    >
+    const { clusterId, nodeId, controller, nodes, partitions, ...rest } = body as Record<string, unknown>
     assert.deepEqual([clusterId, nodeId], ['fake', 1])
     assert.deepEqual(controller, { leader: 2, epoch: 7 })
-    assert.deepEqual(partitions, {
-      topics: 2,
-      total: 4,
-      underReplicated: 2,
-      underMinInSync: 1,
-      offline: 1,
-    })
+    assert.deepEqual(partitions, { topics: 2, total: 4, underReplicated: 2, underMinInSync: 1, offline: 1 })
     assert.deepEqual(rest, { spareNodes: 0, level: { inForce: 1, known: 2 } })
     const counts = (nodes as { nodeId: number; leaders: number; replicas: number }[]).map(
       ({ nodeId: id, leaders, replicas }) => [id, leaders, replicas],
@@ -123,17 +106,11 @@ describe('status', () => {
       [2, 2, 4],
       [3, 0, 3],
     ])
-    assert.deepEqual((nodes as unknown[])[0], {
-      ...cluster.nodes[0],
-      leaders: 1,
-      replicas: 3,
-      behind: 2,
-    })
+    assert.deepEqual((nodes as unknown[])[0], { ...cluster.nodes[0], leaders: 1, replicas: 3, behind: 2 })
   })
 
   test('how many nodes may fail is what the weakest partition says', async () => {
-    const spare = async (): Promise<unknown> =>
-      ((await get('')).body as Record<string, unknown>)['spareNodes']
+    const spare = async (): Promise<unknown> => ((await get('')).body as Record<string, unknown>)['spareNodes']
     const replicated = fresh()
     replicated.addTopic('a', {}, {})
     assert.equal(await spare(), 1)
@@ -150,9 +127,7 @@ describe('status', () => {
       while (next !== null) {
         const from: string = next === '' ? '' : `&after=${encodeURIComponent(next)}`
         const { body } = await get(`?partitions=true&limit=${limit}${from}`)
-        const { page } = body as {
-          page: { partitions: { topic: string; partition: number }[]; next: string | null }
-        }
+        const { page } = body as { page: { partitions: { topic: string; partition: number }[]; next: string | null } }
         assert.ok(page.partitions.length <= limit)
         seen.push(...page.partitions.map(({ topic, partition }) => `${topic}/${partition}`))
         next = page.next

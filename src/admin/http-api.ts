@@ -1,11 +1,6 @@
 // Everything that HTTP answers, from the first moment of a node on: before it has joined its cluster there is health alone.
 
-import {
-  type AnswerHttp,
-  HTTP_CONNECTIONS_MAX,
-  type HttpRequest,
-  type HttpResponse,
-} from '../env/http.ts'
+import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpResponse } from '../env/http.ts'
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
 import type { RegistryService } from '../registry/registry-service.ts'
@@ -72,8 +67,7 @@ export function httpApi(api: HttpApi): AnswerHttp {
   }
 }
 
-export const isRegistryPath = (path: string): boolean =>
-  path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
+export const isRegistryPath = (path: string): boolean => path === REGISTRY_PATH || path.startsWith(`${REGISTRY_PATH}/`)
 
 /** For the registry's own port. It is a port for clients, which come from anywhere, and under names such as that of a load balancer. */
 export function registryPortApi(api: HttpApi): AnswerHttp {
@@ -81,11 +75,7 @@ export function registryPortApi(api: HttpApi): AnswerHttp {
   return (request) => answerRegistry(request, api, guard)
 }
 
-async function answerRegistry(
-  request: HttpRequest,
-  api: HttpApi,
-  guard: Guard,
-): Promise<HttpResponse> {
+async function answerRegistry(request: HttpRequest, api: HttpApi, guard: Guard): Promise<HttpResponse> {
   try {
     if (request.crowded) throw tooManyConnections()
     if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
@@ -104,11 +94,7 @@ function asApiError(error: unknown, { method, path }: HttpRequest, { log }: Http
   return new ApiError('INTERNAL', "internal error; see the node's log")
 }
 
-async function answer(
-  request: HttpRequest,
-  api: HttpApi,
-  router: () => Promise<Router>,
-): Promise<HttpResponse> {
+async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<Router>): Promise<HttpResponse> {
   const health = answerHealth(request, api.readiness)
   if (health !== undefined) return health
   if (request.crowded) throw tooManyConnections()

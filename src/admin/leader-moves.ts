@@ -56,10 +56,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
           `node ${to} can't lead ${name} now: it is down or lagging, or its disk is full or stalled`,
         )
       case 'not-leader':
-        return failed(
-          'NO_LEADER',
-          `node ${leader.nodeId} lost the leadership of ${name} in the meantime; try again`,
-        )
+        return failed('NO_LEADER', `node ${leader.nodeId} lost the leadership of ${name} in the meantime; try again`)
       case 'timed-out':
         return failed(
           'TIMED_OUT',
@@ -92,10 +89,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     if (preferred !== leader.nodeId) return preferred
     return host
       .inSync(id, replicas)
-      .find(
-        (node) =>
-          node !== leader.nodeId && host.isFit(node) && !controller.image.draining.has(node),
-      )
+      .find((node) => node !== leader.nodeId && host.isFit(node) && !controller.image.draining.has(node))
   }
 
   /** The new leadership, once this node knows it; a guess where it takes too long. */

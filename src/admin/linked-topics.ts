@@ -1,11 +1,6 @@
 // The linked topics as this node's metadata has them, for the HTTP API and the metrics.
 
-import {
-  currentProblems,
-  PROBLEM_KINDS,
-  SEVERITIES,
-  type SourceProblem,
-} from '../base/link-report.ts'
+import { currentProblems, PROBLEM_KINDS, SEVERITIES, type SourceProblem } from '../base/link-report.ts'
 import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
@@ -36,48 +31,29 @@ export class LinkedTopics {
   }
 
   hasReport(sourceClusterId: string): boolean {
-    return [...this.#metadata.image.linkReports.values()].some(
-      (report) => report.sourceClusterId === sourceClusterId,
-    )
+    return [...this.#metadata.image.linkReports.values()].some((report) => report.sourceClusterId === sourceClusterId)
   }
 
   status(name: string): LinkStatus | undefined {
     const { links, topics } = this.#metadata.image
     const topic = topics.get(name)
     const link = topic && links.get(topic.id)
-    return (
-      link &&
-      linkStatusOf({ ...link, name, partitionCount: topic.partitions.length }, this.#clock.nowMs())
-    )
+    return link && linkStatusOf({ ...link, name, partitionCount: topic.partitions.length }, this.#clock.nowMs())
   }
 }
 
 /** Only the controller reports them, so that each topic has one series. */
-export function declareLinkedTopicMetrics(
-  metrics: Metrics,
-  topics: LinkedTopics,
-  isController: () => boolean,
-): void {
-  const gauge = (
-    name: string,
-    help: string,
-    valueOf: (status: LinkStatus) => number | null,
-  ): void =>
-    metrics.readEach(
-      'gauge',
-      { name, help: `${help}; reported by the controller`, labels: ['topic'] },
-      function* () {
-        for (const topic of isController() ? topics.names() : []) {
-          const status = topics.status(topic)
-          const value = status === undefined || status.state === 'promoted' ? null : valueOf(status)
-          yield value === null ? undefined : { labels: [topic], value }
-        }
-      },
-    )
-  gauge(
-    'chronik_link_up',
-    'Whether a link process copies every partition of the linked topic: 1 or 0',
-    ({ state }) => Number(state === 'copying' || state === 'following'),
+export function declareLinkedTopicMetrics(metrics: Metrics, topics: LinkedTopics, isController: () => boolean): void {
+  const gauge = (name: string, help: string, valueOf: (status: LinkStatus) => number | null): void =>
+    metrics.readEach('gauge', { name, help: `${help}; reported by the controller`, labels: ['topic'] }, function* () {
+      for (const topic of isController() ? topics.names() : []) {
+        const status = topics.status(topic)
+        const value = status === undefined || status.state === 'promoted' ? null : valueOf(status)
+        yield value === null ? undefined : { labels: [topic], value }
+      }
+    })
+  gauge('chronik_link_up', 'Whether a link process copies every partition of the linked topic: 1 or 0', ({ state }) =>
+    Number(state === 'copying' || state === 'following'),
   )
   gauge(
     'chronik_link_lag_records',

@@ -24,10 +24,7 @@ export function metricsPage(
       await metrics.refresh()
       return textFormat(metrics, TURN_CHARACTERS, shows)
     }
-    const pages = await Promise.all([
-      shardPage(metrics, shard.index, env.timers),
-      shard.pagesOfOthers(),
-    ])
+    const pages = await Promise.all([shardPage(metrics, shard.index, env.timers), shard.pagesOfOthers()])
     return mergePages(pages.flat(), shows)
   }
   return ({ method }, shows) => {

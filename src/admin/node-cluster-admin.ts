@@ -49,11 +49,7 @@ export type PeerFacts = Pick<
 
 /** How leaderships move; called only for topics, partitions and nodes that the metadata has. */
 export interface LeaderMoves {
-  transfer(
-    topic: TopicImage,
-    partition: PartitionImage,
-    to: number | undefined,
-  ): Promise<AdminResult<TransferDone>>
+  transfer(topic: TopicImage, partition: PartitionImage, to: number | undefined): Promise<AdminResult<TransferDone>>
   /** Resolves once the intent is committed. */
   setDraining(nodeId: number, draining: boolean): Promise<AdminResult<void>>
 }
@@ -218,8 +214,7 @@ export class NodeClusterAdmin implements ClusterAdmin {
   metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataCopy> {
     const { image, controllerId } = this.#parts.metadata
     if (controllerId === undefined) {
-      const message =
-        'this node does not know of an active controller, so its metadata may be stale'
+      const message = 'this node does not know of an active controller, so its metadata may be stale'
       return { ok: false, error: { code: 'NO_LEADER', message } }
     }
     const { clusterId, offset } = image
@@ -236,14 +231,9 @@ export class NodeClusterAdmin implements ClusterAdmin {
     const nodes = [...image.brokers.values()].map((broker) => broker.nodeId)
     const shards = nodes.filter((id) => machineNameOf(image, id) === machine)
     if (draining && shards.length > 1 && shards.length === nodes.length) {
-      return failed(
-        'TARGET_UNFIT',
-        `machine ${machine} is the only machine, so its leaderships cannot be transferred`,
-      )
+      return failed('TARGET_UNFIT', `machine ${machine} is the only machine, so its leaderships cannot be transferred`)
     }
-    const results = await Promise.all(
-      shards.map((id) => this.#parts.moves.setDraining(id, draining)),
-    )
+    const results = await Promise.all(shards.map((id) => this.#parts.moves.setDraining(id, draining)))
     const failure = results.find((result) => !result.ok)
     if (failure !== undefined) return failure
     return { ok: true, value: { leaderships: await this.#leaderships(shards) } }
@@ -283,10 +273,7 @@ export const MOVES_ALONE: LeaderMoves = {
     ),
   setDraining: (nodeId, draining) =>
     draining
-      ? failed(
-          'TARGET_UNFIT',
-          `node ${nodeId} is the only node, so its leaderships cannot be transferred`,
-        )
+      ? failed('TARGET_UNFIT', `node ${nodeId} is the only node, so its leaderships cannot be transferred`)
       : Promise.resolve({ ok: true, value: undefined }),
 }
 

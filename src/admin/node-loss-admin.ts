@@ -12,20 +12,10 @@ import type {
 import type { LogId, NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '../controller/metadata-image.ts'
-import {
-  type GroupMembership,
-  holdersOf,
-  membershipOf,
-  nodeIdsOf,
-} from '../controller/reassignment/membership.ts'
+import { type GroupMembership, holdersOf, membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Logger } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
-import {
-  type AcceptedLoss,
-  type Groups,
-  judgementOf,
-  type LossAcceptance,
-} from '../replication/loss-acceptance.ts'
+import { type AcceptedLoss, type Groups, judgementOf, type LossAcceptance } from '../replication/loss-acceptance.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Judgement, KnownVoters } from '../replication/loss-verdicts.ts'
@@ -96,10 +86,10 @@ class NodeLossAdmin implements LossAdmin {
       if (await losses.acceptNewDisk(node as NodeId)) taken.push(node)
     }
     if (taken.length > 0) {
-      log.warn(
-        'an operator accepted possible data loss: replacement disks take the place of lost ones',
-        { event: 'damage', nodes: taken.join(', ') },
-      )
+      log.warn('an operator accepted possible data loss: replacement disks take the place of lost ones', {
+        event: 'damage',
+        nodes: taken.join(', '),
+      })
     }
     const ids = new Map([...leaderless].map(([id, one]) => [nameOf(one), id]))
     const wanted = new Set(partitions.map((one) => ids.get(nameOf(one))))
@@ -119,14 +109,11 @@ class NodeLossAdmin implements LossAdmin {
     }
     if (done.length > 0) {
       this.#options.checkOrphans()
-      log.warn(
-        'an operator accepted data loss in partitions that lost a majority of their replicas',
-        {
-          event: 'damage',
-          count: done.length,
-          partitions: done.slice(0, NAMED_MAX).map(nameOf).join(', '),
-        },
-      )
+      log.warn('an operator accepted data loss in partitions that lost a majority of their replicas', {
+        event: 'damage',
+        count: done.length,
+        partitions: done.slice(0, NAMED_MAX).map(nameOf).join(', '),
+      })
     }
     return { newDisks: taken, partitions: done, refused }
   }
@@ -147,11 +134,7 @@ class NodeLossAdmin implements LossAdmin {
         const { index } = partition
         const id = logIdOf(topic, index)
         if (node.leaderOf(id) !== undefined) continue
-        found.set(id, {
-          topic: topic.name,
-          partition: index,
-          voters: knownOf(membershipOf(partition)),
-        })
+        found.set(id, { topic: topic.name, partition: index, voters: knownOf(membershipOf(partition)) })
       }
     }
     return found
@@ -181,10 +164,7 @@ const nameOf = ({ topic, partition }: PartitionName): string => `${topic}-${part
 const votersOf = (groups: ReadonlyMap<LogId, Leaderless>): Groups =>
   new Map([...groups].map(([id, { voters }]) => [id, voters]))
 
-function rowOf(
-  { topic, partition }: Leaderless,
-  { replicas: voters, verdict }: Judgement,
-): LeaderlessPartition {
+function rowOf({ topic, partition }: Leaderless, { replicas: voters, verdict }: Judgement): LeaderlessPartition {
   const byNode = [...voters].toSorted(([a], [b]) => a - b)
   const replicas = byNode.map(([node, state]) => ({
     node,

@@ -28,17 +28,14 @@ export interface Refusal {
 export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined {
   const { headers, method, remoteHost, encrypted = false } = request
   if (guard.access === 'loopback' && !isLoopback(remoteHost)) {
-    return forbidden(
-      'the API accepts only callers on the same machine; set http.api=all to accept remote callers',
-    )
+    return forbidden('the API accepts only callers on the same machine; set http.api=all to accept remote callers')
   }
   const host = headers['host']
   const name = host === undefined ? undefined : hostName(host)
   if (host === undefined || name === undefined) {
     return { status: 400, code: 'BAD_REQUEST', message: 'the Host header is missing or invalid' }
   }
-  const isOwnName =
-    name === 'localhost' || guard.names.has(name) || guard.isCertified?.(name) === true
+  const isOwnName = name === 'localhost' || guard.names.has(name) || guard.isCertified?.(name) === true
   const { origin } = headers
   const takesAnyName = guard.anyName === true && origin === undefined
   if (!isAddress(name) && !isOwnName && !takesAnyName) {
@@ -55,11 +52,7 @@ export function refuse(request: HttpRequest, guard: Guard): Refusal | undefined 
   if (method !== 'POST' && method !== 'PATCH') return undefined
   const type = headers['content-type'] ?? ''
   if ((guard.mediaTypes ?? /^application\/json(\s*;|$)/i).test(type)) return undefined
-  return {
-    status: 415,
-    code: 'UNSUPPORTED_MEDIA_TYPE',
-    message: 'send JSON, with content-type: application/json',
-  }
+  return { status: 415, code: 'UNSUPPORTED_MEDIA_TYPE', message: 'send JSON, with content-type: application/json' }
 }
 
 const OTHER_SITE = 'cross-site requests are not allowed'

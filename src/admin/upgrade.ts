@@ -24,14 +24,8 @@ export async function upgradeCluster(
       ? { ok: false, error: { code: 'UPGRADE_BLOCKED', message: obstacle } }
       : { ok: true, value: { before, level } }
   }
-  const update = {
-    feature: LEVEL_FEATURE,
-    maxVersionLevel: level,
-    upgradeType: UpgradeType.upgrade,
-  }
-  const { errorCode, errorMessage } = await controller.updateFeatures([update], {
-    validateOnly: dryRun,
-  })
+  const update = { feature: LEVEL_FEATURE, maxVersionLevel: level, upgradeType: UpgradeType.upgrade }
+  const { errorCode, errorMessage } = await controller.updateFeatures([update], { validateOnly: dryRun })
   if (errorCode === ErrorCode.NONE) return { ok: true, value: { before, level } }
   const message = errorMessage ?? `error ${errorCode}`
   return { ok: false, error: { code: codeOf(errorCode), message } }

@@ -11,10 +11,7 @@ export interface BackupCounts {
 
 export function backupCounts(metrics: Metrics): BackupCounts {
   return {
-    chunks: metrics.counter({
-      name: 'chronik_backup_chunks_total',
-      help: 'Objects written to the backup',
-    }),
+    chunks: metrics.counter({ name: 'chronik_backup_chunks_total', help: 'Objects written to the backup' }),
     recordBytes: metrics.counter({
       name: 'chronik_backup_record_bytes_total',
       help: 'Bytes of record batches written to the backup',

@@ -95,8 +95,7 @@ export class BackupFollower {
   /** Everything that was acknowledged before this time (monotonic) was taken; infinite without partitions. */
   get upToMs(): number {
     let upToMs = Infinity
-    for (const partition of this.#follower.partitions.values())
-      upToMs = Math.min(upToMs, partition.upToMs)
+    for (const partition of this.#follower.partitions.values()) upToMs = Math.min(upToMs, partition.upToMs)
     return upToMs
   }
 

@@ -63,10 +63,7 @@ export class BackupRun {
       help: 'Partitions, groups and metadata that the backup cannot read at the moment; the process names them once a minute',
     }
     metrics.read('gauge', problems, () => this.problems.length)
-    const followed = {
-      name: 'chronik_backup_partitions',
-      help: 'Partitions that are being backed up',
-    }
+    const followed = { name: 'chronik_backup_partitions', help: 'Partitions that are being backed up' }
     metrics.read('gauge', followed, () => this.#bases[0]?.partitions ?? 0)
     const held = {
       name: 'chronik_backup_held_copies',
@@ -120,8 +117,7 @@ export class BackupRun {
     let current = await this.#start(known.current)
     let isDue = begun !== undefined || (this.#options.isNewBase && known.current !== undefined)
     // An earlier process may have been interrupted before it had deleted the old bases.
-    if (!isDue && bases.length > (this.#options.keep ?? Infinity))
-      await this.#deleteOldOnceCaughtUp(current)
+    if (!isDue && bases.length > (this.#options.keep ?? Infinity)) await this.#deleteOldOnceCaughtUp(current)
     for (;;) {
       isDue ||= await this.#untilDue(current)
       if (!isDue || this.#isEnding || current.isOver) return current.over
@@ -153,9 +149,7 @@ export class BackupRun {
   }
 
   /** The base to go on with, and one that was to take over and is not complete yet. */
-  async #known(
-    bases: readonly string[],
-  ): Promise<{ readonly current?: string; readonly next?: string }> {
+  async #known(bases: readonly string[]): Promise<{ readonly current?: string; readonly next?: string }> {
     const { store, isNewBase } = this.#options
     const [newest, ...older] = bases.toReversed()
     if (newest === undefined) return {}
@@ -232,8 +226,7 @@ export class BackupRun {
     if (keep === undefined) return
     const lacking = this.problems.find(({ isLasting }) => isLasting)
     if (lacking !== undefined) {
-      const message =
-        'old copies of the backup are kept despite --keep, because the newest one is incomplete'
+      const message = 'old copies of the backup are kept despite --keep, because the newest one is incomplete'
       return env.log.warn(message, { reason: lacking.text })
     }
     const { persist } = this.#persisting
@@ -242,8 +235,7 @@ export class BackupRun {
     this.#heldBases = held.length
     for (const copy of deleted) env.log.info('deleted an old copy of the backup', { copy })
     for (const { copy, reason } of held) {
-      const message =
-        'kept an old copy of the backup despite --keep; "chronik backup delete --copy" deletes it'
+      const message = 'kept an old copy of the backup despite --keep; "chronik backup delete --copy" deletes it'
       env.log.warn(message, { copy, reason })
     }
   }

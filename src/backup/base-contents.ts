@@ -48,10 +48,7 @@ export class BaseContents {
    * Why `newer` does not replace this base; undefined: it does. `deletedTopics`: the ids of topics that the cluster reported as deleted.
    * Throws ObjectStoreError.
    */
-  async objectionTo(
-    newer: BaseContents,
-    deletedTopics: ReadonlySet<string>,
-  ): Promise<string | undefined> {
+  async objectionTo(newer: BaseContents, deletedTopics: ReadonlySet<string>): Promise<string | undefined> {
     const { clusterId, hasSecrets } = this.backup
     if (newer.backup.clusterId !== clusterId) return `it is a copy of another cluster, ${clusterId}`
     const other = `the newer copy ${newer.backup.copy}`
@@ -65,9 +62,7 @@ export class BaseContents {
     const surviving = filled.filter(({ topicId }) => newer.#topics.has(topicId))
     if (surviving.length === 0) return `${other} has none of its topics that contain records`
     // A topic that a rollback lost is just as absent as one that was deleted.
-    const absent = new Set(
-      filled.map(({ topicId }) => topicId).filter((id) => !newer.#topics.has(id)),
-    )
+    const absent = new Set(filled.map(({ topicId }) => topicId).filter((id) => !newer.#topics.has(id)))
     const lost = [...absent].filter((id) => !deletedTopics.has(id))
     if (lost.length > 0) {
       return `this copy has records of ${await this.#topicsText(lost)}, which ${other} lacks and the cluster did not report as deleted`
@@ -114,8 +109,7 @@ export class BaseContents {
 
   #mayCompact({ topicId }: PartitionPieces): boolean {
     const policy =
-      this.#topics.get(topicId)?.configs.get('cleanup.policy') ??
-      this.backup.topicDefaults?.get('cleanup.policy')
+      this.#topics.get(topicId)?.configs.get('cleanup.policy') ?? this.backup.topicDefaults?.get('cleanup.policy')
     return policy?.includes('compact') === true
   }
 

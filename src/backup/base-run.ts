@@ -14,13 +14,7 @@ import { BackupIncomplete, type BackupProblem } from './backup-problems.ts'
 import { clusterOfBackup } from './bases.ts'
 import { ChainWriter } from './chain-writer.ts'
 import { ChunkDraft } from './chunk-draft.ts'
-import {
-  type CopiedState,
-  LaterMetadata,
-  metadataFrom,
-  type MetadataSource,
-  StateParts,
-} from './cluster-state.ts'
+import { type CopiedState, LaterMetadata, metadataFrom, type MetadataSource, StateParts } from './cluster-state.ts'
 import { DefaultsWatch } from './defaults-watch.ts'
 import { HeldOffsets } from './held-offsets.ts'
 import { OffsetsWatch } from './offsets-watch.ts'
@@ -138,8 +132,7 @@ export class BaseRun {
     const leavesOutSecrets = !secrets
     const writer = await ChainWriter.open({ store, env, folder, clusterId, leavesOutSecrets })
     // A restore takes the newest base, so a new base of another cluster would hide the backup even if nothing were deleted.
-    const owner =
-      writer.clusterId === clusterId ? await clusterOfBackup(store, options.name) : writer.clusterId
+    const owner = writer.clusterId === clusterId ? await clusterOfBackup(store, options.name) : writer.clusterId
     if (owner !== undefined && owner !== clusterId) {
       const message = `backup "${options.name}" belongs to cluster ${owner}, but this is cluster ${clusterId}: use another --name`
       throw new ClientError('invalid', message)
@@ -210,9 +203,7 @@ export class BaseRun {
     const { clock } = this.#options.env
     let writtenMs = clock.monotonicMs()
     const isOver = (): boolean =>
-      this.#isEnding ||
-      (this.#hasOwnOffsets && this.#readUpToMs >= untilMs) ||
-      this.#isBlocked(untilMs)
+      this.#isEnding || (this.#hasOwnOffsets && this.#readUpToMs >= untilMs) || this.#isBlocked(untilMs)
     let lasting: readonly BackupProblem[] = []
     for (let isLast = false; !isLast;) {
       const isFull = (): boolean => this.#draft.bytes >= CHUNK_BYTES

@@ -11,10 +11,8 @@ import { decodePart, isBackupDamage, readIndex } from './object-end.ts'
 const DELETED_AT_ONCE = 500
 
 /** Their folders, the oldest first. */
-export const listBases = (
-  store: Pick<ObjectStore, 'list'>,
-  backup: string,
-): Promise<readonly string[]> => listFolders(store, folderOf(backup))
+export const listBases = (store: Pick<ObjectStore, 'list'>, backup: string): Promise<readonly string[]> =>
+  listFolders(store, folderOf(backup))
 
 /** The id by which commands name a base. */
 export const idOfBase = (folder: string): string => folder.split('/').at(-2)!
@@ -30,18 +28,14 @@ export async function clusterOfBackup(
       (index) => index?.clusterId,
       (error: unknown) => void damagedOr(error),
     )
-    const tail =
-      clusterId === undefined ? await openTail(store, folder).catch(damagedOr) : undefined
+    const tail = clusterId === undefined ? await openTail(store, folder).catch(damagedOr) : undefined
     const found = clusterId ?? (tail === 'damaged' ? undefined : tail?.head.index.clusterId)
     if (found !== undefined) return found
   }
   return undefined
 }
 
-async function firstChunk(
-  store: Pick<ObjectStore, 'get' | 'list'>,
-  folder: string,
-): Promise<ChunkIndex | undefined> {
+async function firstChunk(store: Pick<ObjectStore, 'get' | 'list'>, folder: string): Promise<ChunkIndex | undefined> {
   const [first] = (await store.list(chunkFolder(folder), '')).objects
   if (first === undefined) return undefined
   return decodePart(chunkIndex, await readIndex(store, first), first.name)
@@ -73,12 +67,7 @@ export async function factsOfBases(store: Pick<ObjectStore, 'get' | 'list'>): Pr
   const facts: BaseFacts[] = []
   for (const [folder, bytes] of sizes) {
     const name = folder.split('/')[1]!
-    facts.push({
-      name,
-      copy: idOfBase(folder),
-      ...(await timesOf(store, folder).catch(untimed)),
-      bytes,
-    })
+    facts.push({ name, copy: idOfBase(folder), ...(await timesOf(store, folder).catch(untimed)), bytes })
   }
   return facts
 }
@@ -93,8 +82,7 @@ async function timesOf(
   const { clusterId, writtenMs: toMs, upToMs } = tail.head.index
   if (upToMs < 0) return { clusterId, ...never }
   for await (const { index } of allChunks(store, tail)) {
-    if (index.upToMs >= 0)
-      return { clusterId, fromMs: index.writtenMs, toMs, upToMs, isDamaged: false }
+    if (index.upToMs >= 0) return { clusterId, fromMs: index.writtenMs, toMs, upToMs, isDamaged: false }
   }
   throw new Error('internal error: the last chunk of the backup was not found among its chunks')
 }

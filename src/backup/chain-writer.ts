@@ -6,12 +6,7 @@ import type { Clock, Random } from '../env/env.ts'
 import { encodeVersioned } from '../protocol/message.ts'
 import { openTail, type ReadPage, type ChainTail } from './chain.ts'
 import { JoinedBody, type ChunkDraft, type NewStateParts, type StatePlaces } from './chunk-draft.ts'
-import {
-  type ChunkIndex,
-  encodeChunkIndex,
-  backupPage,
-  type BackupPageInput,
-} from './chunk-index.ts'
+import { type ChunkIndex, encodeChunkIndex, backupPage, type BackupPageInput } from './chunk-index.ts'
 import { listWords } from './lists.ts'
 import { chunkFolder, newWord, pageFolder, parseWord } from './names.ts'
 import { objectEnd } from './object-end.ts'
@@ -78,10 +73,7 @@ export class ChainWriter {
     this.#state = { metadata, secrets: options.leavesOutSecrets === true ? null : secrets, offsets }
     this.#topicDefaults = index?.topicDefaults ?? null
     this.#earlierPages = pagesUpTo(tail?.page)
-    this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({
-      ...chunk,
-      index: encodeChunkIndex(chunk.index),
-    }))
+    this.#unpaged = (tail?.chunks ?? []).map((chunk) => ({ ...chunk, index: encodeChunkIndex(chunk.index) }))
     this.#lookedMs = options.env.clock.monotonicMs()
     this.#upToMs = index?.upToMs ?? -1
     this.clusterId = index?.clusterId ?? options.clusterId

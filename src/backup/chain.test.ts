@@ -9,14 +9,7 @@ import { WrittenByOther } from './chain-writer.ts'
 import { chunkFolder, pageFolder } from './names.ts'
 import { OpenBackup } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import {
-  FOLDER,
-  openWriter,
-  pieceOf,
-  TOPIC_ID,
-  writeChunk,
-  writerEnv,
-} from './testing/written-backup.ts'
+import { FOLDER, openWriter, pieceOf, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 async function opened(store: MemoryStore): Promise<OpenBackup> {
@@ -38,13 +31,9 @@ test('a writer goes on where another one ended, over pages too', async () => {
   for (let round = 0; round < 5; round++) {
     const writer = await openWriter(store, { pageChunks: 3, env: writerEnv(round) })
     assert.equal(writer.positions.of(TOPIC_ID, 0)?.next, round === 0 ? undefined : round * 4)
-    for (const from of [round * 4, round * 4 + 2])
-      await writeChunk(writer, [pieceOf(from, from + 2)])
+    for (const from of [round * 4, round * 4 + 2]) await writeChunk(writer, [pieceOf(from, from + 2)])
   }
-  assert.equal(
-    [...store.objects.keys()].filter((name) => name.startsWith(pageFolder(FOLDER))).length,
-    3,
-  )
+  assert.equal([...store.objects.keys()].filter((name) => name.startsWith(pageFolder(FOLDER))).length, 3)
   const expected = Array.from({ length: 10 }, (_, i) => [i * 2, i * 2 + 2])
   assert.deepEqual(await offsetsOf(store), expected)
   assert.deepEqual(await damageOf(store), [])

@@ -49,11 +49,7 @@ export class MissingChunk extends ObjectStoreError {
 type Reading = Pick<ObjectStore, 'get' | 'list'>
 
 /** As of a time; undefined: nothing was there yet. Throws ObjectStoreError: `corrupt` where a chunk is missing. */
-export async function openTail(
-  store: Reading,
-  folder: string,
-  atMs = Infinity,
-): Promise<ChainTail | undefined> {
+export async function openTail(store: Reading, folder: string, atMs = Infinity): Promise<ChainTail | undefined> {
   const pages = await wordsUpTo(store, pageFolder(folder), 0, atMs)
   // Where two processes wrote, the last page may be of the chain that does not count.
   for (const last of [...pages.toReversed(), undefined]) {
@@ -82,12 +78,7 @@ export async function* allChunks(store: Reading, tail: ChainTail): AsyncGenerato
   yield* tail.chunks
 }
 
-async function wordsUpTo(
-  store: Reading,
-  folder: string,
-  from: number,
-  atMs: number,
-): Promise<readonly ListedWord[]> {
+async function wordsUpTo(store: Reading, folder: string, from: number, atMs: number): Promise<readonly ListedWord[]> {
   const words = await listWords(store, folder, from)
   return words.filter(({ timeMs }) => timeMs <= atMs)
 }
@@ -96,18 +87,11 @@ async function readPage(store: Reading, folder: string, word: string): Promise<R
   const name = `${pageFolder(folder)}${word}`
   const { chunks, ...rest } = decodePart(backupPage, indexIn(await store.get(name), name), name)
   if (chunks.length === 0) throw damaged(name)
-  const known = chunks.map(({ index, ...chunk }) => ({
-    ...chunk,
-    index: decodePart(chunkIndex, index, name),
-  }))
+  const known = chunks.map(({ index, ...chunk }) => ({ ...chunk, index: decodePart(chunkIndex, index, name) }))
   return { ...rest, chunks: known }
 }
 
-async function readChunks(
-  store: Reading,
-  folder: string,
-  listed: readonly ListedWord[],
-): Promise<KnownChunk[]> {
+async function readChunks(store: Reading, folder: string, listed: readonly ListedWord[]): Promise<KnownChunk[]> {
   const chunks: KnownChunk[] = []
   for (let i = 0; i < listed.length; i += READ_AT_ONCE) {
     const some = listed.slice(i, i + READ_AT_ONCE).map(async ({ word, bytes }) => {

@@ -4,12 +4,7 @@ import { assert } from '../base/assert.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
-import {
-  type ChunkIndex,
-  encodeChunkIndex,
-  type RecordPiece,
-  type PartPlace,
-} from './chunk-index.ts'
+import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type PartPlace } from './chunk-index.ts'
 import { objectEnd } from './object-end.ts'
 
 /** What was read of one partition at once. */
@@ -58,10 +53,7 @@ export class ChunkDraft {
     this.#bytes += batches.length
     const isTransactional = hasTransactionalBatch(batches)
     if (last === undefined || last.piece.to !== taken.from || taken.missed > 0) {
-      pieces.push({
-        piece: { ...taken, crc: crc32c(batches), isTransactional },
-        batches: [batches],
-      })
+      pieces.push({ piece: { ...taken, crc: crc32c(batches), isTransactional }, batches: [batches] })
       return
     }
     const { from, missed, crc, maxTimestampMs } = last.piece
@@ -97,11 +89,7 @@ export class ChunkDraft {
       body.add(content)
       return { chunk: word, at, bytes: content.length, crc: crc32c(content) }
     }
-    const parts = {
-      metadata: placed('metadata'),
-      secrets: placed('secrets'),
-      offsets: placed('offsets'),
-    }
+    const parts = { metadata: placed('metadata'), secrets: placed('secrets'), offsets: placed('offsets') }
     const index = {
       ...facts,
       ...parts,

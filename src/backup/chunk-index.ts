@@ -71,14 +71,10 @@ export const chunkIndex = versioned({
     /** This chunk itself stores `offsets`, and they include a share group's. */
     field('hasShareGroups', bool, { since: 1, default: false }),
     /** See `topic-defaults.ts`. Null: unknown. Version 0.2.0 does not write the tag, and skips it when reading. */
-    field(
-      'topicDefaults',
-      nullable(array(struct([field('name', string), field('value', string)]))),
-      {
-        tag: 0,
-        default: null,
-      },
-    ),
+    field('topicDefaults', nullable(array(struct([field('name', string), field('value', string)]))), {
+      tag: 0,
+      default: null,
+    }),
     /** Ids of topics that the cluster reported as deleted since the chunk before. Versions before 0.3.0 skip the tag. */
     field('deletedTopics', array(uuid), { tag: 1 }),
   ],
@@ -90,9 +86,7 @@ export type PartPlace = NonNullable<ChunkIndex['metadata']>
 
 /** In the oldest version that can hold it. */
 export function encodeChunkIndex(index: ChunkIndex): Uint8Array {
-  const isTransactional = index.topics.some(({ pieces }) =>
-    pieces.some((one) => one.isTransactional),
-  )
+  const isTransactional = index.topics.some(({ pieces }) => pieces.some((one) => one.isTransactional))
   return encodeVersioned(chunkIndex, isTransactional || index.hasShareGroups ? 1 : 0, index)
 }
 
@@ -112,15 +106,9 @@ export const backupPage = versioned({
   fields: [
     /** All pages before it in their order, by the last words of their names. A page is called as its last chunk is. */
     field('earlier', array(string)),
-    field(
-      'chunks',
-      array(struct([field('word', string), field('bytes', int64), field('index', bytes)])),
-    ),
+    field('chunks', array(struct([field('word', string), field('bytes', int64), field('index', bytes)]))),
     /** After the last of them. */
-    field(
-      'positions',
-      array(struct([field('topicId', uuid), field('partitions', array(position))])),
-    ),
+    field('positions', array(struct([field('topicId', uuid), field('partitions', array(position))]))),
   ],
 })
 

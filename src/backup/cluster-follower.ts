@@ -15,9 +15,7 @@ const LOG_INTERVAL_MS = 60_000
 /** Of topics asked for by name; more are asked for with all others. */
 const NAMES_MAX = 500
 
-type FollowerOptions<P extends Followed> = Omit<ReaderHost<P>, 'quietLog' | 'lost'> & {
-  readonly log: Logger
-}
+type FollowerOptions<P extends Followed> = Omit<ReaderHost<P>, 'quietLog' | 'lost'> & { readonly log: Logger }
 
 export class ClusterFollower<P extends Followed> {
   readonly #cluster: Cluster
@@ -36,11 +34,7 @@ export class ClusterFollower<P extends Followed> {
     this.#cluster = options.cluster
     const { clock } = options.cluster.env
     this.#quietLog = new QuietLog({ clock, log: options.log, intervalMs: LOG_INTERVAL_MS })
-    this.#host = {
-      ...options,
-      quietLog: this.#quietLog,
-      lost: (partitions) => this.#lost(partitions, LOOK_MS),
-    }
+    this.#host = { ...options, quietLog: this.#quietLog, lost: (partitions) => this.#lost(partitions, LOOK_MS) }
   }
 
   /** By `placeKey`. */

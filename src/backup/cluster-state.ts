@@ -31,10 +31,7 @@ export interface CopiedState {
 /** What the Kafka protocol does not tell. */
 export interface MetadataSource {
   /** Undefined: nothing has changed since the offset. `secrets`: with them. */
-  read(options: {
-    readonly after: number | undefined
-    readonly secrets: boolean
-  }): Promise<CopiedState | undefined>
+  read(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedState | undefined>
 }
 
 /** Another cluster's secrets are not taken for this one's. */
@@ -51,10 +48,7 @@ export function encodeOffsets(
   topicIds: ReadonlyMap<string, string>,
 ): EncodedOffsets {
   const encoded = groups.flatMap((group) => {
-    const topics = group.topics.map((one) => ({
-      ...one,
-      topicId: topicIds.get(one.name) ?? ZERO_UUID,
-    }))
+    const topics = group.topics.map((one) => ({ ...one, topicId: topicIds.get(one.name) ?? ZERO_UUID }))
     const bytes = encodeVersioned(offsetsOfGroup, group.isShareGroup ? 1 : 0, { ...group, topics })
     const length = new Uint8Array(LENGTH_BYTES)
     new DataView(length.buffer).setUint32(0, bytes.length)
@@ -85,8 +79,7 @@ export class StateParts {
 
   takeMetadata({ clusterId, open, secret, deletedTopics = [] }: CopiedState): void {
     const added = deletedTopics.filter((id) => !this.#deletedTopics.has(id))
-    if (added.length > 0)
-      this.#parts.deletedTopics = [...(this.#parts.deletedTopics ?? []), ...added]
+    if (added.length > 0) this.#parts.deletedTopics = [...(this.#parts.deletedTopics ?? []), ...added]
     this.#deletedTopics = new Set(deletedTopics)
     if (this.#isNew('metadata', open)) this.#parts.metadata = open
     if (this.#sealer === undefined || secret === undefined) return
@@ -103,8 +96,7 @@ export class StateParts {
 
   /** Null: they are unknown. */
   takeTopicDefaults(defaults: TopicDefaults | null): void {
-    const list =
-      defaults === null ? null : Array.from(defaults, ([name, value]) => ({ name, value }))
+    const list = defaults === null ? null : Array.from(defaults, ([name, value]) => ({ name, value }))
     const text = new TextEncoder().encode(JSON.stringify(list))
     if (this.#isNew('topicDefaults', text)) this.#parts.topicDefaults = list
   }
@@ -151,11 +143,8 @@ function recordsIn(part: Uint8Array): readonly MetadataRecord[] {
   } catch (error) {
     // The bytes are as they were written.
     const why = error instanceof Error ? error.message : String(error)
-    throw new LaterMetadata(
-      `use the version of Chronik that the cluster runs, or a later one: ${why}`,
-      {
-        cause: error,
-      },
-    )
+    throw new LaterMetadata(`use the version of Chronik that the cluster runs, or a later one: ${why}`, {
+      cause: error,
+    })
   }
 }

@@ -38,8 +38,7 @@ export class DefaultsWatch {
     const { clock, timers } = cluster.env
     const next = (): void => {
       const isSettled = this.#known.size > 0 || this.#refusedUntilMs > -Infinity
-      if (!this.#isClosed)
-        this.#timer = timers.after(isSettled ? POLL_MS : RETRY_MS, () => this.start())
+      if (!this.#isClosed) this.#timer = timers.after(isSettled ? POLL_MS : RETRY_MS, () => this.start())
     }
     if (clock.monotonicMs() < this.#refusedUntilMs) return next()
     cluster

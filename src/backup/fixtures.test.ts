@@ -22,14 +22,7 @@ import { encodeOffsets, StateParts } from './cluster-state.ts'
 import { indexIn } from './object-end.ts'
 import { OpenBackup } from './open-backup.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import {
-  collected,
-  openWriter,
-  pieceOf,
-  TOPIC_ID,
-  writeChunk,
-  writerEnv,
-} from './testing/written-backup.ts'
+import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk, writerEnv } from './testing/written-backup.ts'
 import { verifyBackup } from './verify.ts'
 
 const fixtureOf = (name: string): string => join(import.meta.dirname, 'fixtures', name)
@@ -48,9 +41,7 @@ const RECORDS: readonly MetadataRecord[] = [
   { type: 'topicConfig', topicId: TOPIC_ID, name: 'retention.ms', value: '5' },
   {
     ...{ type: 'user', name: 'alice' },
-    credentials: [
-      { ...{ mechanism: 1, iterations: 4096 }, salt: key(1), storedKey: key(2), serverKey: key(3) },
-    ],
+    credentials: [{ ...{ mechanism: 1, iterations: 4096 }, salt: key(1), storedKey: key(2), serverKey: key(3) }],
   },
 ]
 const GROUPS = [
@@ -101,9 +92,7 @@ async function write(store: ObjectStore): Promise<void> {
   parts.takeOffsets(encodeOffsets(GROUPS, new Map()))
   parts.takeTopicDefaults(DEFAULTS)
   const writer = await openWriter(store, { env, pageChunks: 2, clusterId: CLUSTER_ID })
-  await writeChunk(writer, [pieceOf(0, 4), pieceOf(5, 9, { partition: 1, logStart: 5 })], {
-    parts: parts.give(),
-  })
+  await writeChunk(writer, [pieceOf(0, 4), pieceOf(5, 9, { partition: 1, logStart: 5 })], { parts: parts.give() })
   await writeChunk(writer, [pieceOf(4, 5)])
   await writeChunk(writer, [pieceOf(9, 10, { partition: 1, logStart: 7 })], { upToMs: 5 })
   const ended = [transactional(5, 7), transactional(6, 8), transactional(7, 7, CONTROL_BIT)]

@@ -10,11 +10,7 @@ import { pieceOf, TOPIC_ID } from './testing/written-backup.ts'
 const OF = { topic: 'orders', topicId: TOPIC_ID, partition: 0 }
 
 const followed = (next?: number): FollowedPartition =>
-  new FollowedPartition(
-    OF,
-    next === undefined ? undefined : { next, lastEpoch: 3, logStart: 0 },
-    -Infinity,
-  )
+  new FollowedPartition(OF, next === undefined ? undefined : { next, lastEpoch: 3, logStart: 0 }, -Infinity)
 
 function answer(
   partition: FollowedPartition,

@@ -8,11 +8,7 @@ export interface ListedWord extends ObjectWord {
 }
 
 /** What a backup wrote into the folder, in its order, from a number on. */
-export async function listWords(
-  store: Pick<ObjectStore, 'list'>,
-  folder: string,
-  from = 0,
-): Promise<ListedWord[]> {
+export async function listWords(store: Pick<ObjectStore, 'list'>, folder: string, from = 0): Promise<ListedWord[]> {
   const words: ListedWord[] = []
   const after = from === 0 ? '' : `${folder}${beforeNumber(from)}`
   for await (const { name, bytes } of listAll(store, folder, after)) {
@@ -41,16 +37,11 @@ export async function* listAll(
 const AFTER_ALL = '~'
 
 /** The folders right below this one, with their slashes, in their order: a request for each. */
-export async function listFolders(
-  store: Pick<ObjectStore, 'list'>,
-  parent: string,
-): Promise<readonly string[]> {
+export async function listFolders(store: Pick<ObjectStore, 'list'>, parent: string): Promise<readonly string[]> {
   const folders = new Set<string>()
   for (let after = ''; ;) {
     const { objects } = await store.list(parent, after)
-    const folder = objects
-      .map(({ name }) => folderIn(name, parent))
-      .find((one) => one !== undefined)
+    const folder = objects.map(({ name }) => folderIn(name, parent)).find((one) => one !== undefined)
     if (folder === undefined) return [...folders]
     // This store goes on after names that it has, and after no others.
     if (folders.has(folder)) return listFoldersByName(store, parent)
@@ -59,10 +50,7 @@ export async function listFolders(
   }
 }
 
-async function listFoldersByName(
-  store: Pick<ObjectStore, 'list'>,
-  parent: string,
-): Promise<readonly string[]> {
+async function listFoldersByName(store: Pick<ObjectStore, 'list'>, parent: string): Promise<readonly string[]> {
   const folders = new Set<string>()
   for await (const { name } of listAll(store, parent)) {
     const folder = folderIn(name, parent)

@@ -54,8 +54,6 @@ export function parseWord(word: string): ObjectWord | undefined {
   return { number: Number(number), timeMs: Number(time), word }
 }
 
-const digits = (value: number, count: number): string =>
-  String(Math.max(0, Math.trunc(value))).padStart(count, '0')
+const digits = (value: number, count: number): string => String(Math.max(0, Math.trunc(value))).padStart(count, '0')
 
-const randomText = (random: Random): string =>
-  Buffer.from(random.bytes(RANDOM_BYTES)).toString('hex')
+const randomText = (random: Random): string => Buffer.from(random.bytes(RANDOM_BYTES)).toString('hex')

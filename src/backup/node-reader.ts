@@ -1,12 +1,6 @@
 // Reads the partitions that one node leads: one request after the other, each for all of them.
 
-import {
-  FetchSession,
-  type FetchedPlace,
-  type FetchPlace,
-  isSamePlace,
-  placeKey,
-} from '../client/fetch-session.ts'
+import { FetchSession, type FetchedPlace, type FetchPlace, isSamePlace, placeKey } from '../client/fetch-session.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import { sleepBy } from '../client/client-env.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
@@ -180,18 +174,10 @@ export class NodeReader<P extends Followed> {
   }
 
   /** Those without an answer are left out: a fetch tells why. */
-  async #ask(
-    wanted: readonly Led<P>[],
-    timestamp: number,
-    answered: Answered,
-  ): Promise<Map<Led<P>, number>> {
+  async #ask(wanted: readonly Led<P>[], timestamp: number, answered: Answered): Promise<Map<Led<P>, number>> {
     if (wanted.length === 0) return new Map()
     const byName = new Map(wanted.map((led) => [led.partition.name, led]))
-    const asked = wanted.map(({ partition: { topic, partition } }) => ({
-      topic,
-      partition,
-      timestamp,
-    }))
+    const asked = wanted.map(({ partition: { topic, partition } }) => ({ topic, partition, timestamp }))
     const found = new Map<Led<P>, number>()
     for (const answer of await answered(askOffsets(this.#host.cluster, this.#node, asked))) {
       const led = byName.get(`${answer.topic}-${answer.partition}`)
@@ -204,9 +190,7 @@ export class NodeReader<P extends Followed> {
   async #fetch(answered: Answered): Promise<readonly Led<P>[]> {
     this.#renewSessionIfReplaced()
     const askedMs = this.#host.cluster.env.clock.monotonicMs()
-    const limits = this.#isAtLogStart
-      ? { ...this.#host.limits, fetchBytesMin: 1 }
-      : this.#host.limits
+    const limits = this.#isAtLogStart ? { ...this.#host.limits, fetchBytesMin: 1 } : this.#host.limits
     const answer = await answered(this.#session.fetch(this.#places, limits))
     const told = new Set<Led<P>>()
     const outOfRange: Led<P>[] = []
@@ -230,12 +214,9 @@ export class NodeReader<P extends Followed> {
 
   /** A session reports only changes, so a partition that replaces one at the same position would never learn its high watermark. */
   #renewSessionIfReplaced(): void {
-    const isReplaced = [...this.#dropped].some(
-      ([key, old]) => (this.#led.get(key)?.partition ?? old) !== old,
-    )
+    const isReplaced = [...this.#dropped].some(([key, old]) => (this.#led.get(key)?.partition ?? old) !== old)
     this.#dropped.clear()
-    if (isReplaced)
-      this.#session = new FetchSession(this.#host.cluster, { node: this.#node, lane: this.#lane })
+    if (isReplaced) this.#session = new FetchSession(this.#host.cluster, { node: this.#node, lane: this.#lane })
   }
 
   /** False: a batch was corrupt. */
@@ -273,14 +254,11 @@ export class NodeReader<P extends Followed> {
       const why = `for ${Math.round(failingMs / 1000)} s (${errorName(code)})${hint}`
       this.#host.failed(new UnreadablePartition(partition, `${place} could not be fetched ${why}`))
     } else if (!mayPass || failingMs >= FAILING_MS) {
-      this.#host.quietLog.warn(
-        `the ${this.#host.job} is waiting for a partition that can't be fetched${hint}`,
-        {
-          partition: partition.name,
-          offset: partition.place(epoch).offset,
-          error: errorName(code),
-        },
-      )
+      this.#host.quietLog.warn(`the ${this.#host.job} is waiting for a partition that can't be fetched${hint}`, {
+        partition: partition.name,
+        offset: partition.place(epoch).offset,
+        error: errorName(code),
+      })
     }
     lost.push(led)
   }

@@ -51,15 +51,10 @@ function indexBytes(last: Uint8Array, name: string): number {
   return viewOf(last, end).getUint32(0)
 }
 
-const viewOf = (bytes: Uint8Array, at: number): DataView =>
-  new DataView(bytes.buffer, bytes.byteOffset + at)
+const viewOf = (bytes: Uint8Array, at: number): DataView => new DataView(bytes.buffer, bytes.byteOffset + at)
 
 /** Of what an object holds; its bytes were checked. Throws ObjectStoreError. */
-export function decodePart<Value>(
-  format: MessageFormat<Value, never>,
-  bytes: Uint8Array,
-  name: string,
-): Value {
+export function decodePart<Value>(format: MessageFormat<Value, never>, bytes: Uint8Array, name: string): Value {
   if (bytes.length >= 2 && peekVersion(bytes) > format.maxVersion) {
     throw new ObjectStoreError(
       'refused',

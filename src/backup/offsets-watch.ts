@@ -91,8 +91,7 @@ export class OffsetsWatch {
   #failed(error: unknown): number {
     const { cluster, quietLog } = this.#options
     if (this.#isClosed) return 0
-    const isOfClient =
-      error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
+    const isOfClient = error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
     if (!isOfClient) {
       this.#options.failed(error)
       return OFFSETS_MS

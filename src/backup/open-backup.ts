@@ -66,10 +66,7 @@ export class OpenBackup {
   }
 
   /** The newest that is complete, as of a time. Undefined: there is none. Throws ObjectStoreError. */
-  static async open(
-    store: Reading,
-    { backup, atMs, copy }: WhichBackup,
-  ): Promise<OpenBackup | undefined> {
+  static async open(store: Reading, { backup, atMs, copy }: WhichBackup): Promise<OpenBackup | undefined> {
     for (const folder of (await listBases(store, backup)).toReversed()) {
       if (copy !== undefined && idOfBase(folder) !== copy) continue
       const tail = await openTail(store, folder, atMs)
@@ -105,9 +102,7 @@ export class OpenBackup {
   /** Undefined: they were not recorded. */
   get topicDefaults(): TopicDefaults | undefined {
     const { topicDefaults } = this.#tail.head.index
-    return topicDefaults === null
-      ? undefined
-      : new Map(topicDefaults.map(({ name, value }) => [name, value]))
+    return topicDefaults === null ? undefined : new Map(topicDefaults.map(({ name, value }) => [name, value]))
   }
 
   get hasSecrets(): boolean {
@@ -185,9 +180,7 @@ export class OpenBackup {
   }
 
   /** By `placeKey`, those of these topics that ever had records or a log start. */
-  async pieces(
-    topicIds: ReadonlySet<string> | 'all',
-  ): Promise<ReadonlyMap<string, PartitionPieces>> {
+  async pieces(topicIds: ReadonlySet<string> | 'all'): Promise<ReadonlyMap<string, PartitionPieces>> {
     const found = new Map<string, Gathered>()
     let previousMs = -1
     for await (const { object, index } of this.chunks()) {
@@ -241,8 +234,7 @@ class Gathered {
         .filter((piece) => piece.from < from)
         .map((piece) => (piece.to > from ? { ...piece, to: from } : piece))
     }
-    if (bytes > 0)
-      this.#pieces.push({ from, to, at, bytes, crc, maxTimestampMs, isTransactional, object })
+    if (bytes > 0) this.#pieces.push({ from, to, at, bytes, crc, maxTimestampMs, isTransactional, object })
     this.#next = to
     this.#logStart = logStart
   }

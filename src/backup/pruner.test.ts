@@ -51,10 +51,7 @@ async function storeWith(bases: readonly Base[]): Promise<MemoryStore> {
     const metadata = encodeMetadataSnapshot(hasOther ? BOTH : hasTopic ? ORDERS : EMPTY_METADATA)
     for (const piece of pieces) await writeChunk(writer, [piece], { upToMs: -1 })
     const others = hasOther ? [{ ...pieceOf(0, 3), topicId: OTHER_ID }] : []
-    await writeChunk(writer, others, {
-      upToMs,
-      parts: { metadata, deletedTopics, ...(secrets && { secrets }) },
-    })
+    await writeChunk(writer, others, { upToMs, parts: { metadata, deletedTopics, ...(secrets && { secrets }) } })
     const first = [...store.objects.keys()].find((name) => name.startsWith(folder))!
     if (harm === 'flip') store.objects.get(first)![70]! ^= 1
     if (harm === 'remove') store.objects.delete(first)
@@ -94,11 +91,7 @@ const NO_REPLACEMENT: Readonly<Record<string, readonly [Base, Base, RegExp]>> = 
   'has lost all records': [OLD, { pieces: [pieceOf(9, 9, { logStart: 9 })] }, /no records/],
   'has an empty partition': [OLD, { pieces: [] }, /cluster lost/],
   'was rolled back': [OLD, { pieces: [pieceOf(0, 5)] }, /orders-0 below offset 9/],
-  'was rolled back and has grown': [
-    OLD,
-    { pieces: [pieceOf(0, 5), pieceOf(5, 20)] },
-    /cluster lost/,
-  ],
+  'was rolled back and has grown': [OLD, { pieces: [pieceOf(0, 5), pieceOf(5, 20)] }, /cluster lost/],
   'lacks what the old one had before a loss': [
     { pieces: [...OLD.pieces, pieceOf(0, 5)] },
     { pieces: [pieceOf(0, 5), pieceOf(5, 20)] },

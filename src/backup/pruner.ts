@@ -83,8 +83,7 @@ export class Pruner {
   /** Undefined: enough of the `newer` bases replace the old one. */
   async reasonToHold(old: Found, newer: readonly BaseContents[]): Promise<string | undefined> {
     if (old === 'empty') return undefined
-    if (!(old instanceof BaseContents))
-      return `this copy can't be compared with the newer copies: ${old.damage}`
+    if (!(old instanceof BaseContents)) return `this copy can't be compared with the newer copies: ${old.damage}`
     let replacing = 0
     let reason: string | undefined
     for (const one of newer) {
@@ -98,10 +97,7 @@ export class Pruner {
 
   async #objection(old: BaseContents, newer: BaseContents): Promise<string | undefined> {
     const { backup } = newer
-    assert(
-      backup.upToMs >= 0 && backup.copy > old.backup.copy,
-      'only a complete, newer base counts',
-    )
+    assert(backup.upToMs >= 0 && backup.copy > old.backup.copy, 'only a complete, newer base counts')
     // First, since it costs a few requests, and reading a base back costs all its bytes.
     let damage: string | undefined
     try {

@@ -69,9 +69,7 @@ export function defaultsFrom(broker: ReadonlyMap<string, string>, builtIn: boole
 export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promise<TopicDefaults> {
   const connection = await cluster.connectionTo(node)
   const { results } = await connection.request(describeConfigs, () => ({
-    resources: [
-      { resourceType: BROKER, resourceName: String(node.id), configurationKeys: KEPT_SYNONYMS },
-    ],
+    resources: [{ resourceType: BROKER, resourceName: String(node.id), configurationKeys: KEPT_SYNONYMS }],
   }))
   const [result] = results
   const what = `configs of node ${node.id}`
@@ -85,7 +83,5 @@ export async function readTopicDefaults(cluster: Cluster, node: NodeInfo): Promi
 
 /** Of at least one node. */
 export function safestDefaults(ofNodes: readonly TopicDefaults[]): TopicDefaults {
-  return new Map(
-    KEPT_CONFIGS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]),
-  )
+  return new Map(KEPT_CONFIGS.map((name) => [name, ofNodes.map((one) => one.get(name)!).reduce(SAFER[name])]))
 }

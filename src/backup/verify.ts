@@ -39,10 +39,7 @@ type NamedChunk = KnownChunk & { readonly object: string }
 export async function verifyBackup(
   store: Pick<ObjectStore, 'get'>,
   backup: OpenBackup,
-  {
-    sealer,
-    onProgress,
-  }: { readonly sealer?: Sealer | undefined; readonly onProgress?: (bytes: number) => void },
+  { sealer, onProgress }: { readonly sealer?: Sealer | undefined; readonly onProgress?: (bytes: number) => void },
 ): Promise<Verified> {
   const problems: string[] = []
   const check = new ChunkCheck(problems)
@@ -131,11 +128,7 @@ interface ClusterState extends Pick<Verified, 'topics' | 'groups' | 'users' | 'i
   readonly places: readonly string[]
 }
 
-async function stateOf(
-  backup: OpenBackup,
-  sealer: Sealer | undefined,
-  problems: string[],
-): Promise<ClusterState> {
+async function stateOf(backup: OpenBackup, sealer: Sealer | undefined, problems: string[]): Promise<ClusterState> {
   let [topics, groups] = [0, 0]
   let users: number | undefined
   let isWrongKey = false
@@ -148,8 +141,7 @@ async function stateOf(
     )
     for await (const _ of backup.committedOffsets()) groups += 1
     // Last, so that a wrong key leaves nothing else unchecked.
-    if (sealer !== undefined && backup.hasSecrets)
-      users = (await backup.metadata(sealer)).users.size
+    if (sealer !== undefined && backup.hasSecrets) users = (await backup.metadata(sealer)).users.size
   } catch (error) {
     isWrongKey = error instanceof WrongKey
     problems.push(error instanceof WrongKey ? error.message : problemOf(error))

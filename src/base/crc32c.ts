@@ -97,8 +97,7 @@ function buildTables(): Int32Array {
   const all = new Int32Array(8 * 256)
   for (let n = 0; n < 256; n++) {
     let crc = n
-    for (let bit = 0; bit < 8; bit++)
-      crc = (crc & 1) === 1 ? (crc >>> 1) ^ POLYNOMIAL_REVERSED : crc >>> 1
+    for (let bit = 0; bit < 8; bit++) crc = (crc & 1) === 1 ? (crc >>> 1) ^ POLYNOMIAL_REVERSED : crc >>> 1
     all[n] = crc
   }
   for (let i = 256; i < all.length; i++) {

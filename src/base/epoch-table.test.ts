@@ -8,15 +8,9 @@ import type { Position } from './position.ts'
 type Pair = readonly [epoch: number, start: number]
 
 const tableOf = (...pairs: Pair[]): EpochTable =>
-  new EpochTable(
-    pairs.map(([epoch, start]) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(start) })),
-  )
-const pairsOf = (table: EpochTable): Pair[] =>
-  table.entries.map(({ epoch, start }) => [epoch, start])
-const at = (epoch: number, offset: number): Position => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
+  new EpochTable(pairs.map(([epoch, start]) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(start) })))
+const pairsOf = (table: EpochTable): Pair[] => table.entries.map(({ epoch, start }) => [epoch, start])
+const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 test('an epoch start must follow the last one', () => {
   const table = tableOf([2, 5])

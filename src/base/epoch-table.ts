@@ -47,14 +47,8 @@ export class EpochTable {
 
   add(entry: EpochStart): void {
     const last = this.#entries.at(-1)
-    assert(
-      last === undefined || entry.epoch > last.epoch,
-      () => `epoch ${entry.epoch} after ${last?.epoch}`,
-    )
-    assert(
-      last === undefined || entry.start >= last.start,
-      () => `epoch start ${entry.start} after ${last?.start}`,
-    )
+    assert(last === undefined || entry.epoch > last.epoch, () => `epoch ${entry.epoch} after ${last?.epoch}`)
+    assert(last === undefined || entry.start >= last.start, () => `epoch start ${entry.start} after ${last?.start}`)
     const inherited = entry.voters === undefined ? last?.voters : undefined
     this.#entries.push(inherited === undefined ? entry : { ...entry, voters: inherited })
   }

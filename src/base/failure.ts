@@ -9,15 +9,9 @@ export type ExitCode = 1 | 2
 export class Failure extends Error {
   override readonly name = 'Failure'
   readonly exitCode: ExitCode
-  constructor(
-    message: string,
-    options: { readonly exitCode?: ExitCode; readonly cause?: unknown } = {},
-  ) {
+  constructor(message: string, options: { readonly exitCode?: ExitCode; readonly cause?: unknown } = {}) {
     // Many messages quote what was given, which may be a URL with credentials.
-    super(
-      withoutSecrets(message),
-      options.cause === undefined ? undefined : { cause: options.cause },
-    )
+    super(withoutSecrets(message), options.cause === undefined ? undefined : { cause: options.cause })
     this.exitCode = options.exitCode ?? 1
   }
 }

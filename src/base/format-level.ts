@@ -67,8 +67,7 @@ export const KNOWN_LEVELS: LevelRange = { min: Level.FIRST, max: Level.LINK_REPO
 /** As Kafka's clients and tools see it, among the cluster's features. */
 export const LEVEL_FEATURE = 'chronik.version'
 
-export const isKnown = ({ min, max }: LevelRange, level: number): boolean =>
-  level >= min && level <= max
+export const isKnown = ({ min, max }: LevelRange, level: number): boolean => level >= min && level <= max
 
 export const rangeText = ({ min, max }: LevelRange): string =>
   min === max ? `only level ${min}` : `levels ${min} to ${max}`

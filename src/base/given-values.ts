@@ -11,8 +11,7 @@ export interface Address {
 /** A number above 0. */
 export function positive(text: string, place: string): number {
   const value = Number(text)
-  if (!Number.isFinite(value) || value <= 0)
-    throw usage(`${place}: ${text} is not a number above 0`)
+  if (!Number.isFinite(value) || value <= 0) throw usage(`${place}: ${text} is not a number above 0`)
   return value
 }
 
@@ -46,9 +45,7 @@ export function splitAddress(
   }
   const match = /^(?:\[([0-9a-fA-F:.%]+)\]|([^:[\]/\s]+))(?::(\d{1,5}))?$/.exec(text)
   if (match === null) {
-    const why = /^:\d/.test(text)
-      ? 'has no host; use 0.0.0.0 for all interfaces'
-      : 'is not an address'
+    const why = /^:\d/.test(text) ? 'has no host; use 0.0.0.0 for all interfaces' : 'is not an address'
     throw usage(`${place}: ${text} ${why}; give host:port`)
   }
   const port = match[3] === undefined ? undefined : Number(match[3])

@@ -66,8 +66,7 @@ export const KIND_TITLES: Readonly<Record<string, string>> = {
 export const reportKey = (report: Pick<LinkReport, 'sourceClusterId' | 'selection'>): string =>
   JSON.stringify([report.sourceClusterId, report.selection])
 
-export const isLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): boolean =>
-  nowMs < reportedAtMs + leaseMs
+export const isLive = ({ reportedAtMs, leaseMs }: LinkReport, nowMs: number): boolean => nowMs < reportedAtMs + leaseMs
 
 export const cutToLength = (text: string, lengthMax: number): string =>
   text.length <= lengthMax ? text : `${text.slice(0, lengthMax - 1).toWellFormed()}…`
@@ -117,9 +116,7 @@ export function currentProblems(
 ): SourceProblem[] {
   const sources = new Set<string>()
   for (const link of links) if (isLinked(link)) sources.add(link.sourceClusterId)
-  return problemsIn(
-    [...reports].filter((report) => sources.has(report.sourceClusterId) || isLive(report, nowMs)),
-  )
+  return problemsIn([...reports].filter((report) => sources.has(report.sourceClusterId) || isLive(report, nowMs)))
 }
 
 /** Errors first. Two links of one source may report the same problem, which is listed once. */

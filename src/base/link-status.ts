@@ -2,14 +2,7 @@
 
 import { isStoppedForGood, knownLagOf, LinkPhase, type TopicLink } from './topic-link.ts'
 
-export const LINK_STATES = [
-  'copying',
-  'following',
-  'inactive',
-  'stopped',
-  'promoting',
-  'promoted',
-] as const
+export const LINK_STATES = ['copying', 'following', 'inactive', 'stopped', 'promoting', 'promoted'] as const
 export type LinkState = (typeof LINK_STATES)[number]
 
 /** The compacted topic in which links record the ACLs and quotas that they created (decision 0053). */
@@ -47,8 +40,7 @@ export function linkStatusOf(
     state: stateOf(link, isRunning),
     partitions: partitionCount,
     lagRecords: reported.length < partitionCount ? null : cappedSum(reported.map(knownLagOf)),
-    lagSeconds:
-      caughtUpAtMs < 0 || link.phase !== LinkPhase.linked ? null : Math.round(lagMs) / 1000,
+    lagSeconds: caughtUpAtMs < 0 || link.phase !== LinkPhase.linked ? null : Math.round(lagMs) / 1000,
     missedRecords: cappedSum(partitions.map(({ missed }) => missed)),
     reportedAtMs,
     problems: partitions.flatMap(({ index: partition, stopped, missed, mayLackTombstones }) =>

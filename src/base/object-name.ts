@@ -8,7 +8,6 @@ const WORD_LENGTH_MAX = 250
 
 export function isObjectName(name: string): boolean {
   return (
-    name.length <= NAME_LENGTH_MAX &&
-    name.split('/').every((word) => word.length <= WORD_LENGTH_MAX && WORD.test(word))
+    name.length <= NAME_LENGTH_MAX && name.split('/').every((word) => word.length <= WORD_LENGTH_MAX && WORD.test(word))
   )
 }

@@ -6,10 +6,7 @@ import fc from 'fast-check'
 import { PersistentMap } from './persistent-map.ts'
 
 test('a persistent map answers as a Map does, and older copies do not change', () => {
-  const change = fc.record({
-    key: fc.constantFrom('a', 'b', 'c', 'Aa', 'BB', '__proto__'),
-    value: fc.option(fc.nat()),
-  })
+  const change = fc.record({ key: fc.constantFrom('a', 'b', 'c', 'Aa', 'BB', '__proto__'), value: fc.option(fc.nat()) })
   fc.assert(
     fc.property(fc.array(change), (changes) => {
       const model = new Map<string, number>()

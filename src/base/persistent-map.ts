@@ -89,10 +89,7 @@ function* inAll<V, K extends string, T>(
 }
 
 /** The same entries in so many buckets. */
-function spread<V, K extends string>(
-  buckets: readonly Bucket<V, K>[],
-  count: number,
-): Bucket<V, K>[] {
+function spread<V, K extends string>(buckets: readonly Bucket<V, K>[], count: number): Bucket<V, K>[] {
   const others = Array.from({ length: count }, () => new Map<K, V>())
   for (const bucket of buckets) {
     for (const [key, value] of bucket) others[bucketOf(key, count)]!.set(key, value)

@@ -125,16 +125,11 @@ test('where clocks are set forward or back, Date is followed', () => {
   try {
     for (const zone of ['Europe/Berlin', 'America/New_York', 'Australia/Lord_Howe', 'Asia/Tokyo']) {
       process.env['TZ'] = zone
-      const clock: WritersClock = {
-        nowMs: undefined,
-        offsetMs: (at) => -new Date(at).getTimezoneOffset() * 60_000,
-      }
+      const clock: WritersClock = { nowMs: undefined, offsetMs: (at) => -new Date(at).getTimezoneOffset() * 60_000 }
       const quarterHours = fc.integer({ min: 0, max: 366 * 96 })
       fc.assert(
         fc.property(quarterHours, (quarters) => {
-          const local = new Date(Date.UTC(2026, 0, 1) + quarters * 900_000)
-            .toISOString()
-            .slice(0, 19)
+          const local = new Date(Date.UTC(2026, 0, 1) + quarters * 900_000).toISOString().slice(0, 19)
           assert.equal(read(local, clock), new Date(local).toISOString(), `${zone} ${local}`)
         }),
         { numRuns: 2000 },
@@ -147,23 +142,7 @@ test('where clocks are set forward or back, Date is followed', () => {
 })
 
 test('no text breaks it', () => {
-  const piece = fc.constantFrom(
-    '20',
-    '12',
-    '2026',
-    '-',
-    '.',
-    '/',
-    ':',
-    ' ',
-    'T',
-    'Z',
-    'dec',
-    'pm',
-    'ago',
-    'h',
-    '+',
-  )
+  const piece = fc.constantFrom('20', '12', '2026', '-', '.', '/', ':', ' ', 'T', 'Z', 'dec', 'pm', 'ago', 'h', '+')
   const text = fc.oneof(
     fc.string(),
     fc.array(piece, { maxLength: 12 }).map((all) => all.join('')),

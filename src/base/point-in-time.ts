@@ -45,9 +45,7 @@ function counted(text: string): number | undefined {
   if (seconds !== undefined) return Number(seconds) * SECOND_MS + thousandths(fraction)
   if (/^\d{13}$/.test(text)) return Number(text)
   if (!/^\d+$/.test(text) || text.length === 8) return undefined
-  throw new NotUnderstood(
-    `${text} is not a date, nor seconds (10 digits) or milliseconds (13 digits) since 1970`,
-  )
+  throw new NotUnderstood(`${text} is not a date, nor seconds (10 digits) or milliseconds (13 digits) since 1970`)
 }
 
 function thousandths(fraction: string): number {
@@ -70,8 +68,7 @@ function relative(text: string, clock: WritersClock): number | undefined {
   if (nowMs === undefined) return undefined
   const lower = text.toLowerCase()
   if (lower === 'now') return nowMs
-  const [, word = '', time] =
-    /^(today|yesterday|tomorrow)(?:[ T,]+(?:at )?(.+))?$/i.exec(text) ?? []
+  const [, word = '', time] = /^(today|yesterday|tomorrow)(?:[ T,]+(?:at )?(.+))?$/i.exec(text) ?? []
   const days = { yesterday: -1, today: 0, tomorrow: 1 }[word.toLowerCase()]
   if (days !== undefined) {
     const today = Math.floor((nowMs + clock.offsetMs(nowMs)) / DAY_MS)
@@ -85,16 +82,12 @@ function relative(text: string, clock: WritersClock): number | undefined {
 /** `90m`, `1h 30m`, `2 days` */
 function durationMs(text: string, length: string): number {
   let ms = 0
-  const rest = length.replaceAll(
-    /(\d+(?:\.\d+)?)\s*([a-z]+)\s*/g,
-    (_, amount: string, name: string) => {
-      const unit = UNITS.find(([pattern]) => pattern.test(name))
-      if (unit === undefined)
-        throw new NotUnderstood(`${text}: ${name} is not one of ms, s, m, h, d, w`)
-      ms += Number(amount) * unit[1]
-      return ''
-    },
-  )
+  const rest = length.replaceAll(/(\d+(?:\.\d+)?)\s*([a-z]+)\s*/g, (_, amount: string, name: string) => {
+    const unit = UNITS.find(([pattern]) => pattern.test(name))
+    if (unit === undefined) throw new NotUnderstood(`${text}: ${name} is not one of ms, s, m, h, d, w`)
+    ms += Number(amount) * unit[1]
+    return ''
+  })
   if (rest !== '') throw new NotUnderstood(`${text} has no unit; write it like -90m, -1h or -2d`)
   return Math.round(ms)
 }
@@ -107,10 +100,7 @@ const MONTH = `(${MONTHS.join('|')})[a-z]*\\.?`
 const YEAR_FIRST = /^(\d{4})(?:([-/.])(\d{1,2})(?:\2(\d{1,2}))?|(\d\d)(\d\d))(?:[ T,]+(.+))?$/i
 const YEAR_LAST = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d\d)(?:[ T,]+(.+))?$/i
 /** As in mails and logs: `Sun, 20 Dec 2026 08:00:00 +0100`, `20-Dec-2026`. */
-const DAY_MONTH = new RegExp(
-  `^(?:[a-z]+,? +)?(\\d{1,2})[ -]${MONTH}[ -](\\d{4})(?:[ T,:]+(.+))?$`,
-  'i',
-)
+const DAY_MONTH = new RegExp(`^(?:[a-z]+,? +)?(\\d{1,2})[ -]${MONTH}[ -](\\d{4})(?:[ T,:]+(.+))?$`, 'i')
 /** `December 20, 2026 8:00 PM` */
 const MONTH_DAY = new RegExp(`^(?:[a-z]+,? +)?${MONTH} +(\\d{1,2}),? +(\\d{4})(?:[ ,]+(.+))?$`, 'i')
 /** As `date` prints it: `Sun Dec 20 08:00:00 UTC 2026`. */
@@ -161,9 +151,7 @@ function startOfDay(text: string, year: number, month: number, day: number): num
   const start = daysBefore(year, month)
   const length = (month === 12 ? daysBefore(year + 1, 1) : daysBefore(year, month + 1)) - start
   if (day < 1 || day > length) {
-    throw new NotUnderstood(
-      `${text}: ${dateText(String(year), month, 1).slice(0, -3)} has ${length} days`,
-    )
+    throw new NotUnderstood(`${text}: ${dateText(String(year), month, 1).slice(0, -3)} has ${length} days`)
   }
   return (start + day - 1) * DAY_MS
 }
@@ -188,18 +176,12 @@ function atTime(text: string, day: number, time: string | undefined, clock: Writ
   if (time === undefined) return fromLocal(day, clock)
   const match = TIME.exec(time.trim())
   if (match === null) {
-    throw new NotUnderstood(
-      `${text}: ${time} is not a time; write it like 12:00, 12:00:00Z or 12:00+01:00`,
-    )
+    throw new NotUnderstood(`${text}: ${time} is not a time; write it like 12:00, 12:00:00Z or 12:00+01:00`)
   }
   const [, hours, minutes = '0', seconds = '0', fraction = '', half, utc, offset] = match
-  const hour =
-    half === undefined ? Number(hours) : (Number(hours) % 12) + (/p/i.test(half) ? 12 : 0)
+  const hour = half === undefined ? Number(hours) : (Number(hours) % 12) + (/p/i.test(half) ? 12 : 0)
   const sinceMidnight =
-    hour * HOUR_MS +
-    Number(minutes) * MINUTE_MS +
-    Number(seconds) * SECOND_MS +
-    thousandths(fraction)
+    hour * HOUR_MS + Number(minutes) * MINUTE_MS + Number(seconds) * SECOND_MS + thousandths(fraction)
   const isTime = Number(minutes) < 60 && Number(seconds) < 60 && sinceMidnight <= DAY_MS
   if (!isTime || (half !== undefined && (Number(hours) > 12 || Number(hours) === 0))) {
     throw new NotUnderstood(`${text}: there is no such time of day`)

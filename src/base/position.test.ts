@@ -3,10 +3,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from './brand.ts'
 import { comparePositions, type Position } from './position.ts'
 
-const at = (epoch: number, offset: number): Position => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
+const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 test('positions compare by epoch, then offset (law R1)', () => {
   const ascending = [at(-1, 0), at(0, 0), at(0, 7), at(1, 0), at(1, 5), at(2, 3)]

@@ -41,11 +41,9 @@ const A_UUID = 'a UUID such as 123e4567-e89b-12d3-a456-426614174000'
 const DECIMAL = /^[+-]?(\d+(\.\d*)?|\.\d+)(e[+-]?\d+)?$/i
 const NOT_FINITE = /^(NaN|-?Infinity)$/
 
-const viewOf = (bytes: Uint8Array): DataView =>
-  new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
+const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 
-const toHex = (bytes: Uint8Array): string =>
-  Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
+const toHex = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 
 const fromHex = (digits: string): Uint8Array =>
   Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
@@ -83,8 +81,7 @@ function floating(size: 4 | 8): Serde {
     },
     encode: (text) => {
       const value = size === 4 ? Math.fround(Number(text)) : Number(text)
-      if (!NOT_FINITE.test(text) && !(DECIMAL.test(text) && Number.isFinite(value)))
-        return undefined
+      if (!NOT_FINITE.test(text) && !(DECIMAL.test(text) && Number.isFinite(value))) return undefined
       const bytes = new Uint8Array(size)
       if (size === 4) viewOf(bytes).setFloat32(0, value)
       else viewOf(bytes).setFloat64(0, value)
@@ -111,8 +108,7 @@ const SERDES: Readonly<Record<BinaryFormat, Serde>> = {
     size: 1,
     expected: 'true or false',
     decode: ([byte = 0]) => ['false', 'true'][byte],
-    encode: (text) =>
-      /^(true|false)$/i.test(text) ? Uint8Array.of(/^t/i.test(text) ? 1 : 0) : undefined,
+    encode: (text) => (/^(true|false)$/i.test(text) ? Uint8Array.of(/^t/i.test(text) ? 1 : 0) : undefined),
   },
   // Kafka's UUIDSerializer writes the text.
   uuid: {

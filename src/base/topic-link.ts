@@ -83,9 +83,7 @@ export const isLinked = (link: Pick<TopicLink, 'phase'> | undefined): boolean =>
 
 /** Configs of how this cluster stores a topic. A link sets them only at creation, and operators may change them. */
 export const isLocalConfig = (name: string): boolean =>
-  /^(chronik\.|remote\.|local\.retention\.)|\.throttled\.replicas$|^min\.insync\.replicas$/.test(
-    name,
-  )
+  /^(chronik\.|remote\.|local\.retention\.)|\.throttled\.replicas$|^min\.insync\.replicas$/.test(name)
 
 export const linkedTopicMessage = (topic: string): string =>
   `topic ${topic} is a read-only copy that a cluster link maintains: use the source cluster, or run "chronik link promote" first`

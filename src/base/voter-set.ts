@@ -31,9 +31,7 @@ export class VoterSet {
     this.current = current
     this.next = next
     this.members =
-      next === undefined
-        ? current
-        : [...next, ...current.filter(({ nodeId }) => !nodesOf(next).includes(nodeId))]
+      next === undefined ? current : [...next, ...current.filter(({ nodeId }) => !nodesOf(next).includes(nodeId))]
     this.nodes = nodesOf(this.members)
     this.sets = next === undefined ? [this.nodes] : [nodesOf(current), nodesOf(next)]
   }
@@ -95,10 +93,7 @@ export class VoterSet {
 }
 
 /** Why these lists are no configuration; undefined if they are one. For input that comes from outside. */
-export function voterSetProblem(
-  current: readonly Voter[],
-  next?: readonly Voter[],
-): string | undefined {
+export function voterSetProblem(current: readonly Voter[], next?: readonly Voter[]): string | undefined {
   for (const set of next === undefined ? [current] : [current, next]) {
     if (set.length === 0) return 'a set has no voters'
     if (set.length > VOTERS_MAX) return `a set has more than ${VOTERS_MAX} voters`
@@ -132,8 +127,6 @@ function reachedByMajority<T>(values: T[], compare: (a: T, b: T) => number): T {
 function isSameList(a: readonly Voter[], b: readonly Voter[]): boolean {
   return (
     a.length === b.length &&
-    a.every(
-      ({ nodeId, directoryId }, i) => nodeId === b[i]!.nodeId && directoryId === b[i]!.directoryId,
-    )
+    a.every(({ nodeId, directoryId }, i) => nodeId === b[i]!.nodeId && directoryId === b[i]!.directoryId)
   )
 }

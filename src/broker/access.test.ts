@@ -48,10 +48,7 @@ test('who may do nothing hears of each API what Kafka answers', async (t) => {
       )
     }
   }
-  assert.deepEqual(
-    new Set(authorizer.askers.map(({ principal }) => principal.name)),
-    new Set(['ANONYMOUS', 'alice']),
-  )
+  assert.deepEqual(new Set(authorizer.askers.map(({ principal }) => principal.name)), new Set(['ANONYMOUS', 'alice']))
 })
 
 /** What says of a resource which operations are allowed asks for all. */
@@ -66,8 +63,7 @@ function statedBy(name: KnownApi, needs: Needs): Set<string> {
   if (needs === 'nothing') return stated
   if ('request' in needs) return stated.add(right(needs.request, AclResource.cluster))
   for (const [resource, operations] of Object.entries(needs.each)) {
-    for (const one of operations)
-      stated.add(right(one, AclResource[resource as keyof typeof AclResource]))
+    for (const one of operations) stated.add(right(one, AclResource[resource as keyof typeof AclResource]))
   }
   const told = TELLING[name]
   for (const one of told === undefined ? [] : OPERATIONS_ON[told]) stated.add(right(one, told!))
@@ -78,11 +74,7 @@ test('each API asks for the rights that its entry in the table states, and for n
   const all = await accessRig(t)
   const { rig, authorizer } = all
   const table = servedApis({ env: rig.env, authorizer, groups: allGroups } as unknown as Services)
-  const rules: readonly Rule[] = [
-    () => false,
-    (_operation, resource) => resource !== AclResource.cluster,
-    () => true,
-  ]
+  const rules: readonly Rule[] = [() => false, (_operation, resource) => resource !== AclResource.cluster, () => true]
   assert.equal(table.length, names.length)
   await beginTransaction(rig, 'open', 'there')
   for (const { name, needs } of table) {
@@ -91,11 +83,7 @@ test('each API asks for the rights that its entry in the table states, and for n
       authorizer.may = may
       for (const one of accessCases[name as KnownApi]) await codesOf(all, name as KnownApi, one)
     }
-    assert.deepEqual(
-      [...authorizer.asked].toSorted(),
-      [...statedBy(name as KnownApi, needs)].toSorted(),
-      name,
-    )
+    assert.deepEqual([...authorizer.asked].toSorted(), [...statedBy(name as KnownApi, needs)].toSorted(), name)
     if (!rig.controller.image.topics.has('there')) await rig.createTopic('there')
   }
 })

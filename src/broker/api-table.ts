@@ -93,30 +93,22 @@ function recordApis(services: Services) {
       APIS.Produce,
       new ProduceHandler(services),
       { each: { topic: [write], transactionalId: [write] } },
-      {
-        minVersion: PRODUCE_VERSION_MIN,
-      },
+      { minVersion: PRODUCE_VERSION_MIN },
     ),
     Fetch: served(APIS.Fetch, new FetchHandler(services), { each: { topic: [read] } }),
-    ListOffsets: served(APIS.ListOffsets, new ListOffsetsHandler(services), {
-      each: { topic: [describe] },
-    }),
+    ListOffsets: served(APIS.ListOffsets, new ListOffsetsHandler(services), { each: { topic: [describe] } }),
     Metadata: served(APIS.Metadata, new MetadataHandler(services), {
       each: { topic: [describe, create], cluster: [describe, create] },
     }),
-    DescribeTopicPartitions: served(
-      APIS.DescribeTopicPartitions,
-      new DescribeTopicPartitionsHandler(services),
-      { each: { topic: [describe] } },
-    ),
+    DescribeTopicPartitions: served(APIS.DescribeTopicPartitions, new DescribeTopicPartitionsHandler(services), {
+      each: { topic: [describe] },
+    }),
     InitProducerId: served(APIS.InitProducerId, new InitProducerIdHandler(services), {
       each: { transactionalId: [write], topic: [write], cluster: [idempotentWrite] },
     }),
-    OffsetForLeaderEpoch: served(
-      APIS.OffsetForLeaderEpoch,
-      new OffsetForLeaderEpochHandler(services),
-      { each: { topic: [describe], cluster: [clusterAction] } },
-    ),
+    OffsetForLeaderEpoch: served(APIS.OffsetForLeaderEpoch, new OffsetForLeaderEpochHandler(services), {
+      each: { topic: [describe], cluster: [clusterAction] },
+    }),
     FindCoordinator: served(APIS.FindCoordinator, new FindCoordinatorHandler(services), {
       each: { group: [describe], transactionalId: [describe] },
     }),
@@ -126,26 +118,16 @@ function recordApis(services: Services) {
 function groupApis(services: Services) {
   const groups = groupApiHandlers(services)
   return {
-    OffsetCommit: served(APIS.OffsetCommit, groups.offsetCommit, {
-      each: { group: [read], topic: [read] },
-    }),
-    OffsetFetch: served(APIS.OffsetFetch, groups.offsetFetch, {
-      each: { group: [describe], topic: [describe] },
-    }),
+    OffsetCommit: served(APIS.OffsetCommit, groups.offsetCommit, { each: { group: [read], topic: [read] } }),
+    OffsetFetch: served(APIS.OffsetFetch, groups.offsetFetch, { each: { group: [describe], topic: [describe] } }),
     JoinGroup: served(APIS.JoinGroup, groups.joinGroup, { each: { group: [read] } }),
     Heartbeat: served(APIS.Heartbeat, groups.heartbeat, { each: { group: [read] } }),
     LeaveGroup: served(APIS.LeaveGroup, groups.leaveGroup, { each: { group: [read] } }),
     SyncGroup: served(APIS.SyncGroup, groups.syncGroup, { each: { group: [read] } }),
-    DescribeGroups: served(APIS.DescribeGroups, groups.describeGroups, {
-      each: { group: [describe] },
-    }),
-    ListGroups: served(APIS.ListGroups, groups.listGroups, {
-      each: { group: [describe], cluster: [describe] },
-    }),
+    DescribeGroups: served(APIS.DescribeGroups, groups.describeGroups, { each: { group: [describe] } }),
+    ListGroups: served(APIS.ListGroups, groups.listGroups, { each: { group: [describe], cluster: [describe] } }),
     DeleteGroups: served(APIS.DeleteGroups, groups.deleteGroups, { each: { group: [remove] } }),
-    OffsetDelete: served(APIS.OffsetDelete, groups.offsetDelete, {
-      each: { group: [remove], topic: [read] },
-    }),
+    OffsetDelete: served(APIS.OffsetDelete, groups.offsetDelete, { each: { group: [remove], topic: [read] } }),
   } satisfies Partial<ApiTable>
 }
 
@@ -158,47 +140,33 @@ function topicApis(services: Services) {
     DeleteTopics: served(APIS.DeleteTopics, new DeleteTopicsHandler(services), {
       each: { topic: [remove, describe], cluster: [remove] },
     }),
-    DeleteRecords: served(APIS.DeleteRecords, new DeleteRecordsHandler(services), {
-      each: { topic: [remove] },
-    }),
+    DeleteRecords: served(APIS.DeleteRecords, new DeleteRecordsHandler(services), { each: { topic: [remove] } }),
     CreatePartitions: served(APIS.CreatePartitions, new CreatePartitionsHandler(services), {
       each: { topic: [alter] },
     }),
     DescribeConfigs: served(APIS.DescribeConfigs, new DescribeConfigsHandler(services), {
       each: configs(describeConfigs),
     }),
-    AlterConfigs: served(APIS.AlterConfigs, new AlterConfigsHandler(services), {
+    AlterConfigs: served(APIS.AlterConfigs, new AlterConfigsHandler(services), { each: changedConfigs }),
+    IncrementalAlterConfigs: served(APIS.IncrementalAlterConfigs, new IncrementalAlterConfigsHandler(services), {
       each: changedConfigs,
     }),
-    IncrementalAlterConfigs: served(
-      APIS.IncrementalAlterConfigs,
-      new IncrementalAlterConfigsHandler(services),
-      { each: changedConfigs },
-    ),
-    ListConfigResources: served(
-      APIS.ListConfigResources,
-      new ListConfigResourcesHandler(services),
-      { request: describeConfigs },
-    ),
+    ListConfigResources: served(APIS.ListConfigResources, new ListConfigResourcesHandler(services), {
+      request: describeConfigs,
+    }),
   } satisfies Partial<ApiTable>
 }
 
 function clusterApis(services: Services) {
   return {
-    DescribeAcls: served(APIS.DescribeAcls, new DescribeAclsHandler(services), {
-      request: describe,
-    }),
+    DescribeAcls: served(APIS.DescribeAcls, new DescribeAclsHandler(services), { request: describe }),
     CreateAcls: served(APIS.CreateAcls, new CreateAclsHandler(services), { request: alter }),
     DeleteAcls: served(APIS.DeleteAcls, new DeleteAclsHandler(services), { request: alter }),
-    DescribeLogDirs: served(APIS.DescribeLogDirs, new DescribeLogDirsHandler(services), {
-      request: describe,
-    }),
+    DescribeLogDirs: served(APIS.DescribeLogDirs, new DescribeLogDirsHandler(services), { request: describe }),
     ElectLeaders: served(APIS.ElectLeaders, new ElectLeadersHandler(services), { request: alter }),
-    DescribeClientQuotas: served(
-      APIS.DescribeClientQuotas,
-      new DescribeClientQuotasHandler(services),
-      { request: describeConfigs },
-    ),
+    DescribeClientQuotas: served(APIS.DescribeClientQuotas, new DescribeClientQuotasHandler(services), {
+      request: describeConfigs,
+    }),
     AlterClientQuotas: served(APIS.AlterClientQuotas, new AlterClientQuotasHandler(services), {
       request: alterConfigs,
     }),
@@ -207,17 +175,11 @@ function clusterApis(services: Services) {
       new DescribeUserScramCredentialsHandler(services),
       { request: describe },
     ),
-    AlterUserScramCredentials: served(
-      APIS.AlterUserScramCredentials,
-      new AlterUserScramCredentialsHandler(services),
-      { request: alter },
-    ),
-    DescribeQuorum: served(APIS.DescribeQuorum, new DescribeQuorumHandler(services), {
-      request: describe,
-    }),
-    UpdateFeatures: served(APIS.UpdateFeatures, new UpdateFeaturesHandler(services), {
+    AlterUserScramCredentials: served(APIS.AlterUserScramCredentials, new AlterUserScramCredentialsHandler(services), {
       request: alter,
     }),
+    DescribeQuorum: served(APIS.DescribeQuorum, new DescribeQuorumHandler(services), { request: describe }),
+    UpdateFeatures: served(APIS.UpdateFeatures, new UpdateFeaturesHandler(services), { request: alter }),
     DescribeCluster: served(APIS.DescribeCluster, new DescribeClusterHandler(services), {
       each: { cluster: [describe] },
     }),
@@ -230,26 +192,14 @@ function clusterApis(services: Services) {
 /** What somebody may do with a token of their own takes no right. */
 function tokenApis(services: Services) {
   return {
-    CreateDelegationToken: served(
-      APIS.CreateDelegationToken,
-      new CreateDelegationTokenHandler(services),
-      { each: { user: [AclOperation.createTokens] } },
-    ),
-    RenewDelegationToken: served(
-      APIS.RenewDelegationToken,
-      new RenewDelegationTokenHandler(services),
-      'nothing',
-    ),
-    ExpireDelegationToken: served(
-      APIS.ExpireDelegationToken,
-      new ExpireDelegationTokenHandler(services),
-      'nothing',
-    ),
-    DescribeDelegationToken: served(
-      APIS.DescribeDelegationToken,
-      new DescribeDelegationTokenHandler(services),
-      { each: { delegationToken: [describe], user: [AclOperation.describeTokens] } },
-    ),
+    CreateDelegationToken: served(APIS.CreateDelegationToken, new CreateDelegationTokenHandler(services), {
+      each: { user: [AclOperation.createTokens] },
+    }),
+    RenewDelegationToken: served(APIS.RenewDelegationToken, new RenewDelegationTokenHandler(services), 'nothing'),
+    ExpireDelegationToken: served(APIS.ExpireDelegationToken, new ExpireDelegationTokenHandler(services), 'nothing'),
+    DescribeDelegationToken: served(APIS.DescribeDelegationToken, new DescribeDelegationTokenHandler(services), {
+      each: { delegationToken: [describe], user: [AclOperation.describeTokens] },
+    }),
   } satisfies Partial<ApiTable>
 }
 

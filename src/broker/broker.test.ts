@@ -6,15 +6,7 @@ import { asOffset } from '../base/brand.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import {
-  batchOf,
-  fetchRequest,
-  fetchValues,
-  produce,
-  produceRequest,
-  rigFor,
-  valuesIn,
-} from './testing/requests.ts'
+import { batchOf, fetchRequest, fetchValues, produce, produceRequest, rigFor, valuesIn } from './testing/requests.ts'
 import { awaitFollowers } from './testing/rig.ts'
 
 test('ApiVersions lists what is served; an unknown version is answered in version 0', async (t) => {
@@ -168,19 +160,12 @@ test('a duplicate of an idempotent producer is answered with the original offset
   const rig = await rigFor(t)
   const client = await rig.connect()
   await rig.createTopic('once')
-  const given = await client.send(APIS.InitProducerId, 4, {
-    transactionalId: null,
-    transactionTimeoutMs: 0,
-  })
-  const other = await client.send(APIS.InitProducerId, 0, {
-    transactionalId: null,
-    transactionTimeoutMs: 0,
-  })
+  const given = await client.send(APIS.InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 0 })
+  const other = await client.send(APIS.InitProducerId, 0, { transactionalId: null, transactionTimeoutMs: 0 })
   assert.equal(given.errorCode, ErrorCode.NONE)
   assert.notEqual(given.producerId, other.producerId)
   const { producerId, producerEpoch } = given
-  const batch = () =>
-    batchOf(['a', 'b'], { producer: { producerId, producerEpoch, baseSequence: 0 } })
+  const batch = () => batchOf(['a', 'b'], { producer: { producerId, producerEpoch, baseSequence: 0 } })
   assert.equal((await produce(client, 'once', batch())).baseOffset, 0)
   const again = await produce(client, 'once', batch())
   assert.deepEqual([again.errorCode, again.baseOffset], [ErrorCode.NONE, 0])
@@ -250,8 +235,7 @@ test('byte limits: the first batch always, then as many as fit', async (t) => {
     await produce(client, 'limit', batchOf(['b']), { index })
   }
   const size = batchOf(['a']).length
-  const read = (maxBytes: number) =>
-    fetchValues(client, 'limit', 0, { partitions: [0, 1], maxBytes })
+  const read = (maxBytes: number) => fetchValues(client, 'limit', 0, { partitions: [0, 1], maxBytes })
   assert.deepEqual(await read(1), ['0:a'])
   assert.deepEqual(await read(2 * size), ['0:a', '1:b'])
   assert.deepEqual(await read(3 * size), ['0:a', '1:b', '0:a'])
@@ -320,9 +304,7 @@ test('offsets by time and epoch, in every version', async (t) => {
     replicaId: -1,
     topics: [{ topic: 'offsets', partitions: [{ partition: 0, leaderEpoch: 1 }] }],
   })
-  assert.deepEqual(epochs.topics[0]?.partitions, [
-    { errorCode: 0, partition: 0, leaderEpoch: 1, endOffset: 2 },
-  ])
+  assert.deepEqual(epochs.topics[0]?.partitions, [{ errorCode: 0, partition: 0, leaderEpoch: 1, endOffset: 2 }])
 })
 
 test('pipelined batches of a producer wait for its state instead of being refused one by one', async (t) => {
@@ -330,9 +312,7 @@ test('pipelined batches of a producer wait for its state instead of being refuse
   const client = await rig.connect()
   await rig.createTopic('loading')
   const batch = (sequence: number) =>
-    batchOf([`${sequence}`], {
-      producer: { producerId: 7, producerEpoch: 0, baseSequence: sequence },
-    })
+    batchOf([`${sequence}`], { producer: { producerId: 7, producerEpoch: 0, baseSequence: sequence } })
   await produce(client, 'loading', batch(0))
   const { log, producers } = rig.broker.partitions.get('loading', 0)!
   const double = rig.host.get(log.id)!
@@ -354,10 +334,7 @@ test('pipelined batches of a producer wait for its state instead of being refuse
   const answers = [2, 3, 4].map((sequence) => produce(client, 'loading', batch(sequence)))
   await arrived
   answerSnapshot()
-  const codes = (await Promise.all(answers)).map(({ errorCode, baseOffset }) => [
-    errorCode,
-    baseOffset,
-  ])
+  const codes = (await Promise.all(answers)).map(({ errorCode, baseOffset }) => [errorCode, baseOffset])
   assert.deepEqual(codes, [
     [ErrorCode.NONE, 2],
     [ErrorCode.NONE, 3],

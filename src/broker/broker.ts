@@ -118,8 +118,7 @@ export class Broker {
     this.#housekeeping = new Housekeeping(this.#services)
     this.#budgets = requestBudgets(config['chronik.inflight.bytes.max'])
     const apis = [...servedApis(this.#services), ...linkApis(this.#services)]
-    const counting =
-      options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
+    const counting = options.metrics && new RequestMetrics(options.metrics, { clock: env.clock, apis })
     const dispatcher = new Dispatcher({ apis, authorizer, log: env.log, metrics: counting })
     this.#throttling = new Throttling(env, controller, options.metrics)
     const shared = {
@@ -132,10 +131,7 @@ export class Broker {
       counts: { total: 0, byHost: new Map<string, number>() },
       connectionLimits: () => {
         const inForce = controller.brokerConfigs()
-        return {
-          connectionsMax: inForce['max.connections'],
-          connectionsPerHostMax: inForce['max.connections.per.ip'],
-        }
+        return { connectionsMax: inForce['max.connections'], connectionsPerHostMax: inForce['max.connections.per.ip'] }
       },
       idleMsMax: config['connections.max.idle.ms'],
       limits: {

@@ -2,12 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
-import {
-  type BrokerImage,
-  logIdOf,
-  type PartitionImage,
-  type TopicImage,
-} from '../controller/metadata-image.ts'
+import { type BrokerImage, logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata-image.ts'
 import { nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'

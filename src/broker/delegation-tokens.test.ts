@@ -18,8 +18,7 @@ const topics = { topics: [{ name: 'x' }], allowAutoTopicCreation: false }
 
 async function tokensRig(t: TestContext, key = KEY) {
   const authorizer = new Recorder()
-  authorizer.may = (_operation, resource) =>
-    resource !== AclResource.user && resource !== AclResource.delegationToken
+  authorizer.may = (_operation, resource) => resource !== AclResource.user && resource !== AclResource.delegationToken
   const rig = await rigFor(t, {
     ...{ authorizer, listeners: [LISTENER, 'PLAINTEXT'] },
     configs: {
@@ -87,10 +86,7 @@ test('whoever has a token logs in under the name of its owner, and can make no o
     withToken(made.tokenId, new Uint8Array(64)),
     /failed: the user, the password or the token is wrong/,
   )
-  await assert.rejects(
-    withToken('alice', made.hmac),
-    /failed: the user, the password or the token is wrong/,
-  )
+  await assert.rejects(withToken('alice', made.hmac), /failed: the user, the password or the token is wrong/)
   const said = JSON.stringify([rig.log.lines, info.mock.calls.map((call) => call.arguments)])
   assert.match(said, /delegation token created/)
   assert.match(said, /no such delegation token, or its HMAC is wrong/)
@@ -109,10 +105,7 @@ test('the owner and the renewers say how long a token is good, within its greate
   assert.equal(maxTimestampMs, issueTimestampMs + 2 * DAY_MS)
   const longer = await renew(bob, hmac, Number.MAX_SAFE_INTEGER)
   assert.ok(longer.expiryTimestampMs >= issueTimestampMs + DAY_MS)
-  assert.equal(
-    (await expire(alice, hmac, Number.MAX_SAFE_INTEGER)).expiryTimestampMs,
-    maxTimestampMs,
-  )
+  assert.equal((await expire(alice, hmac, Number.MAX_SAFE_INTEGER)).expiryTimestampMs, maxTimestampMs)
   assert.equal((await renew(carl, hmac)).errorCode, ErrorCode.DELEGATION_TOKEN_OWNER_MISMATCH)
   const unknown = await renew(bob, new Uint8Array(64))
   assert.equal(unknown.errorCode, ErrorCode.DELEGATION_TOKEN_NOT_FOUND)
@@ -129,8 +122,7 @@ test('with the right to it, somebody makes and sees tokens of others', async (t)
   const ofAlice = { ownerPrincipalType: 'User', ownerPrincipalName: 'alice' }
   const refused = await create(bob, ofAlice)
   assert.equal(refused.errorCode, ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED)
-  authorizer.may = (_operation, resource, name) =>
-    resource === AclResource.user && name === 'User:alice'
+  authorizer.may = (_operation, resource, name) => resource === AclResource.user && name === 'User:alice'
   const { tokenId, tokenRequesterPrincipalName } = await create(bob, ofAlice)
   assert.equal(tokenRequesterPrincipalName, 'bob')
   assert.deepEqual(await idsFor(bob), [tokenId])
@@ -152,10 +144,7 @@ test('connections end with their token, and so do tokens with their user', async
     connection.request(APIS.Metadata, () => topics),
     /closed/,
   )
-  await assert.rejects(
-    withToken(first.tokenId, first.hmac),
-    /failed: the user, the password or the token is wrong/,
-  )
+  await assert.rejects(withToken(first.tokenId, first.hmac), /failed: the user, the password or the token is wrong/)
   const other = await withToken(second.tokenId, second.hmac)
   await rig.controller.alterUsers(removalOf('alice'))
   await assert.rejects(
@@ -173,10 +162,7 @@ test('an expired token lets nobody in, and is removed', async (t) => {
   const { hmac, tokenId } = await create(alice, { maxLifetimeMs: 1 })
   await create(alice)
   await new Promise((resolve) => rig.env.timers.after(5, () => resolve(undefined)))
-  await assert.rejects(
-    withToken(tokenId, hmac),
-    /failed: the user, the password or the token is wrong/,
-  )
+  await assert.rejects(withToken(tokenId, hmac), /failed: the user, the password or the token is wrong/)
   assert.equal((await renew(alice, hmac)).errorCode, ErrorCode.DELEGATION_TOKEN_EXPIRED)
   assert.equal((await idsFor(alice)).length, 1)
   assert.equal(rig.controller.image.delegationTokens.size, 2)

@@ -13,14 +13,7 @@ import { Reader } from '../protocol/reader.ts'
 import { encodeResponse } from '../protocol/requests.ts'
 import { allowsOnCluster, type Authorizer } from '../security/authorizer.ts'
 import type { Needs } from '../security/rights.ts'
-import {
-  Accepted,
-  CLOSE_CONNECTION,
-  NO_REPLY,
-  type Handled,
-  type Outcome,
-  type RequestContext,
-} from './handler.ts'
+import { Accepted, CLOSE_CONNECTION, NO_REPLY, type Handled, type Outcome, type RequestContext } from './handler.ts'
 import type { LimitsOfUser } from './quotas/client-quotas.ts'
 import type { RequestCharge } from './quotas/request-charge.ts'
 import type { CountedRequest, RequestMetrics } from './request-metrics.ts'
@@ -87,12 +80,7 @@ export interface ServedApi {
   /** As `Message.read` of a request of which only the beginning is here. */
   examine(beginning: Reader, version: number): void
   /** `body`: stands behind the request's header. */
-  start(
-    context: RequestContext,
-    correlationId: number,
-    body: Reader,
-    listening: Listening,
-  ): Handling
+  start(context: RequestContext, correlationId: number, body: Reader, listening: Listening): Handling
 }
 
 /** What a connection says of itself with each request. */
@@ -164,13 +152,7 @@ export function served<Request, Response>(
         findErrors(outcome, note)
         if (onError !== undefined) errors.forEach(onError)
         const redirects = errors.some(isRedirect)
-        const chunks = encodeResponse(
-          api,
-          version,
-          correlationId,
-          outcome,
-          handler.bufferBytes?.(outcome),
-        )
+        const chunks = encodeResponse(api, version, correlationId, outcome, handler.bufferBytes?.(outcome))
         return response(chunks, redirects, handler.onceSent?.(outcome))
       }
       const fail = (error: unknown): Answer => {
@@ -242,11 +224,7 @@ function report(log: Logger, api: string, version: number, error: unknown): void
   })
 }
 
-function response(
-  chunks: readonly Uint8Array[],
-  redirects: boolean,
-  onSent: (() => void) | undefined,
-): Answer {
+function response(chunks: readonly Uint8Array[], redirects: boolean, onSent: (() => void) | undefined): Answer {
   let bytes = 0
   for (const chunk of chunks) bytes += chunk.length
   return { kind: 'response', chunks, bytes, throttleMs: 0, redirects, onSent }
@@ -329,21 +307,13 @@ export class Dispatcher {
       onAccepted: from.onAccepted,
       onError: counted?.onError,
     }
-    const { answer, accepted } = served.start(
-      context,
-      correlationId,
-      known ? reader : new Reader(NO_BYTES),
-      listening,
-    )
+    const { answer, accepted } = served.start(context, correlationId, known ? reader : new Reader(NO_BYTES), listening)
     counted?.accepted()
     return { answer, accepted, counted }
   }
 
   /** Undefined for ApiVersions in a version that is not served. */
-  #find(
-    header: Pick<RequestHeader, 'apiKey' | 'apiVersion'>,
-    bytes: number,
-  ): ServedApi | undefined {
+  #find(header: Pick<RequestHeader, 'apiKey' | 'apiVersion'>, bytes: number): ServedApi | undefined {
     const api = this.#byKey.get(header.apiKey)
     if (api === undefined) throw new ProtocolError(`API ${header.apiKey} is not served`)
     if (!carriesRecords(api.key) && bytes > REQUEST_BYTES_MAX_BUT_PRODUCE) {

@@ -17,11 +17,7 @@ const SIZE = { arrayMin: 0, arrayMax: 3, bytesMax: 40, long: false }
 const PRODUCE_VERSION_MIN = 3
 
 /** Puts names and ids that exist in the place of some, so that not every request is refused for its topic. */
-function withRealNames(
-  value: unknown,
-  random: Random,
-  real: { name: string; id: string },
-): unknown {
+function withRealNames(value: unknown, random: Random, real: { name: string; id: string }): unknown {
   if (Array.isArray(value)) return value.map((item) => withRealNames(item, random, real))
   if (value === null || typeof value !== 'object' || value instanceof Uint8Array) return value
   const out: Values = {}
@@ -47,9 +43,7 @@ function tamed(api: AnyApi, request: Values): Values {
 test('every API answers random requests of every version', async (t) => {
   const rig = await openRig({
     configs: { 'chronik.partitions.max': '100', 'chronik.topics.max': '50' },
-    groups: {
-      findCoordinator: () => Promise.resolve({ errorCode: 15, errorMessage: null, partition: -1 }),
-    },
+    groups: { findCoordinator: () => Promise.resolve({ errorCode: 15, errorMessage: null, partition: -1 }) },
   })
   t.after(() => rig.close())
   const client = await rig.connect()
@@ -106,10 +100,7 @@ test('where handling a request fails, it is told so in every version', async (t)
     const first = api === APIS.Produce ? PRODUCE_VERSION_MIN : api.minVersion
     for (let version = first; version <= api.maxVersion; version++) {
       for (let i = 0; i < 3; i++) {
-        const request = tamed(
-          api,
-          generate(api.request, version, random, { ...SIZE, arrayMin: 1 }) as Values,
-        )
+        const request = tamed(api, generate(api.request, version, random, { ...SIZE, arrayMin: 1 }) as Values)
         failing = true
         const header = { correlationId: ++correlationId, clientId: 'random' }
         client.write(Buffer.concat(encodeRequest(api, version, header, request)))

@@ -14,10 +14,7 @@ export const CLOSE_CONNECTION: unique symbol = Symbol('close connection')
 export type Outcome<Response> = Response | typeof NO_REPLY | typeof CLOSE_CONNECTION
 
 /** Calls one of the two once, later, in a turn of its own: the connection's next request may begin with it. */
-type Completion<Response> = (
-  complete: (outcome: Outcome<Response>) => void,
-  fail: (error: unknown) => void,
-) => void
+type Completion<Response> = (complete: (outcome: Outcome<Response>) => void, fail: (error: unknown) => void) => void
 
 /** Accepted already, completed later: the next request of the connection may start. */
 export class Accepted<Response> {
@@ -31,10 +28,7 @@ export class Accepted<Response> {
  * A promise is accepted only when it resolves, as Kafka handles the requests of one connection. It may resolve with `Accepted`, for a
  * request that has to wait before it takes its place.
  */
-export type Handled<Response> =
-  | Outcome<Response>
-  | Promise<Outcome<Response> | Accepted<Response>>
-  | Accepted<Response>
+export type Handled<Response> = Outcome<Response> | Promise<Outcome<Response> | Accepted<Response>> | Accepted<Response>
 
 /** Who asks, and how. */
 export interface RequestContext extends Asker {

@@ -12,8 +12,7 @@ function rig() {
   const time = new VirtualTime()
   const done: string[] = []
   const errors: string[] = []
-  let compacts: (pause: () => Promise<void>, name: string) => Promise<undefined> = async () =>
-    undefined
+  let compacts: (pause: () => Promise<void>, name: string) => Promise<undefined> = async () => undefined
   const partition = (name: string) => ({
     applyRetention: async () => {
       done.push(`retention ${name}`)
@@ -25,9 +24,7 @@ function rig() {
       done.push(`compact ${name}`)
       return compacts(pause, name)
     },
-    producers: {
-      expire: (ms: number) => void done.push(`expire ${name} ${ms}`),
-    },
+    producers: { expire: (ms: number) => void done.push(`expire ${name} ${ms}`) },
     checkpoint: () => void done.push(`snapshot ${name}`),
   })
   const log = loggerInto(errors)
@@ -60,8 +57,7 @@ function loggerInto(errors: string[]): Logger {
   return log
 }
 
-const count = (done: readonly string[], what: string): number =>
-  done.filter((one) => one === what).length
+const count = (done: readonly string[], what: string): number => done.filter((one) => one === what).length
 
 test('each kind of work comes in its interval', async () => {
   const { time, done, housekeeping } = rig()

@@ -21,10 +21,7 @@ const DONE_WAIT_MS_MAX = 1_000
 const PARTITIONS_PER_TURN = 200
 
 /** What is done to a partition. */
-type Kept = Pick<
-  Partition,
-  'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'makeRoom'
-> & {
+type Kept = Pick<Partition, 'applyRetention' | 'checkpoint' | 'compact' | 'isCompacted' | 'makeRoom'> & {
   readonly producers: Pick<Partition['producers'], 'expire'>
 }
 
@@ -58,11 +55,7 @@ export class Housekeeping {
 
   constructor(services: HousekeepingServices) {
     this.#services = services
-    const chore = (intervalMs: () => number, run: () => Promise<void>): Chore => ({
-      intervalMs,
-      run,
-      next: undefined,
-    })
+    const chore = (intervalMs: () => number, run: () => Promise<void>): Chore => ({ intervalMs, run, next: undefined })
     this.#chores = [
       chore(
         () => services.config['log.retention.check.interval.ms'],

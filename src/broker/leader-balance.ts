@@ -76,8 +76,7 @@ export class LeaderBalance {
       }
     }
     await Promise.all(Array.from({ length: AT_ONCE_MAX }, moveEach))
-    if (moved > 0)
-      env.log.info('partition leaders were rebalanced', { event: 'leader-change', count: moved })
+    if (moved > 0) env.log.info('partition leaders were rebalanced', { event: 'leader-change', count: moved })
   }
 
   async #move(log: ReplicatedLog): Promise<boolean> {
@@ -95,8 +94,7 @@ export class LeaderBalance {
   #targets(log: ReplicatedLog): readonly NodeId[] {
     const { host, metadata } = this.#options
     const { draining } = metadata.image
-    const able = (node: NodeId): boolean =>
-      node !== host.nodeId && host.isFit(node) && !draining.has(node)
+    const able = (node: NodeId): boolean => node !== host.nodeId && host.isFit(node) && !draining.has(node)
     const inSync = host.inSync(log.id, log.voters)
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []

@@ -55,12 +55,8 @@ test('topics and partitions tell what passed, and where they are', async (t) => 
   assert.equal(metrics.sum('chronik_topic_fetched_bytes_total', topic), fetched)
   assert.equal(metrics.sum('chronik_topic_produced_records_total', topic), 4)
   assert.ok(metrics.sum('chronik_topic_produced_bytes_total', topic) > length)
-  const of = (name: string) =>
-    metrics.sum(`chronik_partition_${name}`, { ...topic, partition: '1' })
-  assert.deepEqual(
-    ['log_end_offset', 'high_watermark', 'log_start_offset', 'is_leader'].map(of),
-    [4, 4, 0, 1],
-  )
+  const of = (name: string) => metrics.sum(`chronik_partition_${name}`, { ...topic, partition: '1' })
+  assert.deepEqual(['log_end_offset', 'high_watermark', 'log_start_offset', 'is_leader'].map(of), [4, 4, 0, 1])
   assert.equal(metrics.sum('chronik_partitions'), 2)
   assert.equal(metrics.sum('chronik_partitions_led'), 2)
   assert.equal(metrics.sum('chronik_partitions_under_min_isr'), 0, 'as many as there are')
@@ -75,11 +71,7 @@ test('topics and partitions tell what passed, and where they are', async (t) => 
 
 test('refused clients show, and those that were kept from sending for want of room', async (t) => {
   const { metrics, host, broker, ...rig } = await rigFor(t, {
-    configs: {
-      'max.connections': '2',
-      'queued.max.requests': '2',
-      'chronik.inflight.bytes.max': '2000',
-    },
+    configs: { 'max.connections': '2', 'queued.max.requests': '2', 'chronik.inflight.bytes.max': '2000' },
   })
   await rig.createTopic('orders')
   const client = await rig.connect()
@@ -111,20 +103,12 @@ test('partitions report their open transactions and their last stable offset', a
     await log.whenCommitted(log.logEnd)
   }
   const gauges = () =>
-    ['partitions_open_transactions', 'partition_last_stable_offset'].map((name) =>
-      metrics.sum(`chronik_${name}`),
-    )
+    ['partitions_open_transactions', 'partition_last_stable_offset'].map((name) => metrics.sum(`chronik_${name}`))
   const ages = () =>
-    ['partitions', 'partition'].map((of) =>
-      metrics.sum(`chronik_${of}_oldest_transaction_age_seconds`),
-    )
+    ['partitions', 'partition'].map((of) => metrics.sum(`chronik_${of}_oldest_transaction_age_seconds`))
   await append(batchOf(['plain']), dataBatch(1, 'a'), dataBatch(2, 'b'))
   assert.deepEqual(gauges(), [2, 1])
-  const [before, seconds, after] = [
-    producers.oldestTransactionAgeMs!,
-    ages(),
-    producers.oldestTransactionAgeMs!,
-  ]
+  const [before, seconds, after] = [producers.oldestTransactionAgeMs!, ages(), producers.oldestTransactionAgeMs!]
   assert.ok(seconds.every((age) => age >= before / 1000 && age <= after / 1000))
   await append(markerBatch(1, true))
   assert.deepEqual(gauges(), [1, 2])

@@ -4,20 +4,10 @@ import { Level } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { CommandResult } from '../controller/commands.ts'
 import { internalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
-import {
-  levelOf,
-  logIdOf,
-  type MetadataChange,
-  type TopicImage,
-} from '../controller/metadata-image.ts'
+import { levelOf, logIdOf, type MetadataChange, type TopicImage } from '../controller/metadata-image.ts'
 import { groupPartition } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import {
-  SHARE_SUCCESS,
-  type ShareCluster,
-  type ShareOutcome,
-  type ShareTopic,
-} from '../share/ports.ts'
+import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome, type ShareTopic } from '../share/ports.ts'
 import { Share } from '../share/share.ts'
 import { inRounds } from './group-metadata.ts'
 import type { Services } from './services.ts'
@@ -59,8 +49,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
       batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
     }
   }
-  const stateTopic = (): ShareTopic | undefined =>
-    describe(internalTopic(controller.image, SHARE_STATE_TOPIC))
+  const stateTopic = (): ShareTopic | undefined => describe(internalTopic(controller.image, SHARE_STATE_TOPIC))
   return {
     ...{ nodeId: host.nodeId, calls, stateTopic, shardOf: groupPartition },
     pausablePeers: () => {
@@ -76,9 +65,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
       const [created] = await controller.autoCreateTopics([SHARE_STATE_TOPIC])
       if (stateTopic() !== undefined) return SHARE_SUCCESS
       const isTaken = controller.image.topics.has(SHARE_STATE_TOPIC)
-      const reason = isTaken
-        ? 'a user has created a topic of that name, which must be deleted'
-        : created?.errorMessage
+      const reason = isTaken ? 'a user has created a topic of that name, which must be deleted' : created?.errorMessage
       const errorMessage = `${SHARE_STATE_TOPIC} could not be created: ${reason}`
       return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage }
     }),

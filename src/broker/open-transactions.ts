@@ -37,9 +37,7 @@ export function openTransactions(parts: Parts): TransactionCoordinator {
 
 /** A backup may end inside transactions, which become orphans when the restore of their topic ends. */
 export function endsRestore({ before, topicsChanged }: MetadataChange): boolean {
-  return topicsChanged.some(
-    (topic) => isBeingRestored(before.topicsById.get(topic.id)) && !isBeingRestored(topic),
-  )
+  return topicsChanged.some((topic) => isBeingRestored(before.topicsById.get(topic.id)) && !isBeingRestored(topic))
 }
 
 function isBeingRestored(topic: TopicImage | undefined): boolean {

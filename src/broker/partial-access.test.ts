@@ -31,10 +31,7 @@ test('lists leave out what the asker may not know; by its id, its name is not to
   const byId = { topics: [{ topicId: id, name: null }] }
   const [hidden] = (await client.send(APIS.Metadata, 12, byId)).topics
   assert.deepEqual([hidden?.name, hidden?.errorCode, hidden?.topicId], [null, REFUSED, id])
-  const pages = await client.send(APIS.DescribeTopicPartitions, 0, {
-    topics: [],
-    responsePartitionLimit: 9,
-  })
+  const pages = await client.send(APIS.DescribeTopicPartitions, 0, { topics: [], responsePartitionLimit: 9 })
   assert.deepEqual(
     pages.topics.map(({ name }) => name),
     ['there'],
@@ -67,11 +64,7 @@ test('what a group committed is told and taken for the topics that the asker may
   const id = await rig.createTopic('hidden')
   authorizer.may = only('there', 'g', 'mine')
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
-  const commit = {
-    groupId: 'g',
-    memberId: '',
-    topics: ['hidden', 'there'].map((name) => ({ name, partitions })),
-  }
+  const commit = { groupId: 'g', memberId: '', topics: ['hidden', 'there'].map((name) => ({ name, partitions })) }
   const taken = await client.send(APIS.OffsetCommit, 9, commit)
   const codes = taken.topics.map((topic) => [topic.name, topic.partitions[0]?.errorCode])
   assert.deepEqual(codes, [
@@ -88,10 +81,7 @@ test('what a group committed is told and taken for the topics that the asker may
   )
   const asked = ['hidden', 'there'].map((name) => ({ name, partitionIndexes: [0] }))
   const some = await client.send(APIS.OffsetFetch, 9, { groups: [{ groupId: 'g', topics: asked }] })
-  const offsets = some.groups[0]?.topics.map((topic) => [
-    topic.name,
-    topic.partitions[0]?.committedOffset,
-  ])
+  const offsets = some.groups[0]?.topics.map((topic) => [topic.name, topic.partitions[0]?.committedOffset])
   assert.deepEqual(offsets, [
     ['there', 7],
     ['hidden', -1],
@@ -102,22 +92,12 @@ test('a topic that the asker may not create, or see the configs of', async (t) =
   const { rig, authorizer, client } = await accessRig(t)
   const { create, describeConfigs } = AclOperation
   authorizer.may = (operation) => operation !== create
-  const [missing] = (
-    await client.send(APIS.Metadata, 12, {
-      topics: [{ name: 'new' }],
-      allowAutoTopicCreation: true,
-    })
-  ).topics
+  const [missing] = (await client.send(APIS.Metadata, 12, { topics: [{ name: 'new' }], allowAutoTopicCreation: true }))
+    .topics
   assert.equal(missing?.errorCode, REFUSED)
   assert.equal(rig.controller.image.topics.has('new'), false)
   authorizer.may = (operation) => operation !== describeConfigs
-  const topic = {
-    name: 'new',
-    numPartitions: 1,
-    replicationFactor: 1,
-    assignments: [],
-    configs: [],
-  }
+  const topic = { name: 'new', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
   const [created] = (await client.send(APIS.CreateTopics, 7, { topics: [topic] })).topics
   assert.deepEqual([created?.errorCode, created?.topicConfigErrorCode], [0, REFUSED])
   assert.deepEqual([created?.numPartitions, created?.configs], [-1, []])
@@ -134,8 +114,7 @@ test('the operations that are told are those that the asker may do', async (t) =
   const [described] = (await client.send(APIS.DescribeGroups, 5, group)).groups
   assert.equal(described?.authorizedOperations, (1 << read) | (1 << describe))
   const cluster = { includeClusterAuthorizedOperations: true }
-  const told = async () =>
-    (await client.send(APIS.DescribeCluster, 1, cluster)).clusterAuthorizedOperations
+  const told = async () => (await client.send(APIS.DescribeCluster, 1, cluster)).clusterAuthorizedOperations
   assert.equal(await told(), 1 << describe)
   authorizer.may = (operation) => operation !== describe
   assert.equal(await told(), 0)
@@ -181,8 +160,7 @@ test('what the node has not heard of yet takes the same rights', async (t) => {
   const before = rig.controller.image
   const ids = [await rig.createTopic('one'), await rig.createTopic('two')]
   image = before
-  authorizer.may = (operation, resource) =>
-    resource !== AclResource.cluster && operation !== AclOperation.delete
+  authorizer.may = (operation, resource) => resource !== AclResource.cluster && operation !== AclOperation.delete
   const ask = async (): Promise<readonly (readonly [string | null, number])[]> => {
     const topics = [
       { name: 'one', topicId: ZERO_UUID },

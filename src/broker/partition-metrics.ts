@@ -27,8 +27,7 @@ function declareTransactions(metrics: Metrics, { partitions }: Parts): void {
   gauge(
     'chronik_partitions_open_transactions',
     'Open transactions in the partitions that this node leads; a transaction counts once per partition',
-    (sum, { isLeader, producers }) =>
-      isLeader && producers.inStep ? sum + producers.state.ledger.openCount : sum,
+    (sum, { isLeader, producers }) => (isLeader && producers.inStep ? sum + producers.state.ledger.openCount : sum),
   )
   gauge(
     'chronik_partitions_oldest_transaction_age_seconds',
@@ -55,24 +54,12 @@ function declareTraffic(metrics: Metrics, { partitions }: Parts): void {
     'Bytes of record batches that this node accepted as leader',
     'producedBytes',
   )
-  each(
-    'chronik_topic_produced_records_total',
-    'Records that this node accepted as leader',
-    'producedRecords',
-  )
-  each(
-    'chronik_topic_fetched_bytes_total',
-    'Bytes of record batches that this node sent to consumers',
-    'fetchedBytes',
-  )
+  each('chronik_topic_produced_records_total', 'Records that this node accepted as leader', 'producedRecords')
+  each('chronik_topic_fetched_bytes_total', 'Bytes of record batches that this node sent to consumers', 'fetchedBytes')
 }
 
 function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void {
-  const each = (
-    name: string,
-    help: string,
-    valueOf: (partition: Partition) => number | undefined,
-  ): void =>
+  const each = (name: string, help: string, valueOf: (partition: Partition) => number | undefined): void =>
     metrics.readEach(
       'gauge',
       { name: `chronik_partition_${name}`, help, labels: ['topic', 'partition'] },
@@ -80,8 +67,7 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
         for (const partition of inTurns(partitions.all())) {
           const value = partition && valueOf(partition)
           if (partition === undefined) yield undefined
-          else if (value !== undefined)
-            yield { labels: [partition.topic, String(partition.index)], value }
+          else if (value !== undefined) yield { labels: [partition.topic, String(partition.index)], value }
         }
       },
     )
@@ -95,8 +81,7 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
   each(
     'last_stable_offset',
     'Last stable offset of this replica, for partitions that have had a transaction',
-    ({ producers, lastStableOffset }) =>
-      producers.state.ledger.isUnused ? undefined : lastStableOffset,
+    ({ producers, lastStableOffset }) => (producers.state.ledger.isUnused ? undefined : lastStableOffset),
   )
   each(
     'oldest_transaction_age_seconds',
@@ -105,9 +90,7 @@ function declareReplicas(metrics: Metrics, { partitions, cluster }: Parts): void
   )
   each('bytes', 'Log size of this replica', ({ log }) => log.bytes)
   each('epoch', 'Current leader epoch of this replica', ({ role }) => role.epoch)
-  each('is_leader', 'Whether this replica is the leader: 1 or 0', ({ isLeader }) =>
-    isLeader ? 1 : 0,
-  )
+  each('is_leader', 'Whether this replica is the leader: 1 or 0', ({ isLeader }) => (isLeader ? 1 : 0))
   each('in_sync_replicas', 'Size of the ISR, reported by the leader', (partition) =>
     partition.isLeader ? cluster.inSyncCount(partition) : undefined,
   )
@@ -124,15 +107,13 @@ function declareTotals(metrics: Metrics, { partitions, cluster }: Parts): void {
     'chronik_partitions_under_replicated',
     'Partitions led by this node that have a replica outside the ISR',
     (partition) =>
-      partition.isLeader &&
-      cluster.inSyncAmong(partition, partition.log.voters).length < partition.log.voters.length,
+      partition.isLeader && cluster.inSyncAmong(partition, partition.log.voters).length < partition.log.voters.length,
   )
   count(
     'chronik_partitions_under_min_isr',
     'Partitions led by this node whose ISR is smaller than min.insync.replicas, so that acks=all is rejected',
     (partition) =>
-      partition.isLeader &&
-      cluster.inSyncCount(partition) < minInSyncOf(partition.config, partition.log.voters.length),
+      partition.isLeader && cluster.inSyncCount(partition) < minInSyncOf(partition.config, partition.log.voters.length),
   )
   count(
     'chronik_partitions_offline',

@@ -55,8 +55,7 @@ async function setUp(onTurn = (): void => {}) {
     groups: {
       addPartition: (index) => groupEvents.push(`add ${index}`),
       removePartition: (index) => groupEvents.push(`remove ${index}`),
-      onTopicsDeleted: (topics) =>
-        groupEvents.push(`deleted ${topics.map(({ name }) => name).join()}`),
+      onTopicsDeleted: (topics) => groupEvents.push(`deleted ${topics.map(({ name }) => name).join()}`),
     },
   })
   const create = async (name: string, count = 1) => {

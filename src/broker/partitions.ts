@@ -58,10 +58,7 @@ export interface PartitionsOptions {
   readonly host: LogHost
   readonly metadata: MetadataView
   /** Told of the partitions of `__consumer_offsets` that are here, and of topics that are gone. */
-  readonly groups: Pick<
-    GroupCoordinatorControl,
-    'addPartition' | 'removePartition' | 'onTopicsDeleted'
-  >
+  readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
   /** Absent where this node has no object store. */
   readonly olderRecordsOf?: OlderRecordsOf | undefined
 }

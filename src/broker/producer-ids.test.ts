@@ -5,21 +5,10 @@ import { ProducerIds } from './producer-ids.ts'
 
 test('without a controller producers are told what makes them ask again, and nothing else', async () => {
   const allocateProducerIds = () =>
-    Promise.resolve({
-      errorCode: ErrorCode.NOT_CONTROLLER,
-      errorMessage: null,
-      first: -1,
-      count: 0,
-    })
+    Promise.resolve({ errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null, first: -1, count: 0 })
   // COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR make Java's look for the coordinator of a transactional id that is null.
   assert.deepEqual(
-    await new ProducerIds({
-      allocateProducerIds,
-      image: { clusterId: 'a', nextProducerId: 0 },
-    }).next(),
-    {
-      kind: 'failed',
-      error: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-    },
+    await new ProducerIds({ allocateProducerIds, image: { clusterId: 'a', nextProducerId: 0 } }).next(),
+    { kind: 'failed', error: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS },
   )
 })

@@ -29,10 +29,7 @@ export function throttleConfigOf(metadata: Metadata, self: NodeId): ThrottleConf
       const partition = log.slice(dash + 1)
       return {
         leader: names(config['leader.replication.throttled.replicas'], `${partition}:${self}`),
-        follower: names(
-          config['follower.replication.throttled.replicas'],
-          `${partition}:${follower}`,
-        ),
+        follower: names(config['follower.replication.throttled.replicas'], `${partition}:${follower}`),
       }
     },
   }
@@ -43,9 +40,7 @@ function isListed(indexes: Indexes, list: readonly string[], replica: string): b
   if (list.length === 0) return false
   let index = indexes.get(list)
   if (index === undefined) {
-    index = new Set(
-      list.map((entry) => entry.trim().replaceAll(/\d+/g, (id) => String(Number(id)))),
-    )
+    index = new Set(list.map((entry) => entry.trim().replaceAll(/\d+/g, (id) => String(Number(id)))))
     indexes.set(list, index)
   }
   return index.has('*') || index.has(replica)

@@ -23,29 +23,18 @@ export class RequestMetrics {
 
   constructor(
     metrics: Metrics,
-    options: {
-      readonly clock: Clock
-      readonly apis: readonly { readonly key: number; readonly name: string }[]
-    },
+    options: { readonly clock: Clock; readonly apis: readonly { readonly key: number; readonly name: string }[] },
   ) {
     this.#clock = options.clock
     const labels = ['api']
     const families: Families = {
-      requests: metrics.counters({
-        name: 'chronik_requests_total',
-        help: 'Completed client requests',
-        labels,
-      }),
+      requests: metrics.counters({ name: 'chronik_requests_total', help: 'Completed client requests', labels }),
       requestBytes: metrics.counters({
         name: 'chronik_request_bytes_total',
         help: 'Bytes of completed requests',
         labels,
       }),
-      responseBytes: metrics.counters({
-        name: 'chronik_response_bytes_total',
-        help: 'Bytes of responses',
-        labels,
-      }),
+      responseBytes: metrics.counters({ name: 'chronik_response_bytes_total', help: 'Bytes of responses', labels }),
       durations: metrics.histograms(
         {
           name: 'chronik_request_duration_seconds',
@@ -83,10 +72,7 @@ export class RequestMetrics {
   }
 
   /** It is begun now. `bytes`: of its frame. */
-  begin(
-    key: number,
-    request: { readonly bytes: number; readonly arrivedMs: number },
-  ): CountedRequest {
+  begin(key: number, request: { readonly bytes: number; readonly arrivedMs: number }): CountedRequest {
     const api = this.#byApi.get(key)
     assert(api !== undefined, 'every served API is counted')
     return new CountedRequest(api, request, this.#timesOf(api, request.arrivedMs))

@@ -26,10 +26,7 @@ test('while produces fill the node and wait for their commit, small requests are
   const answers = Array.from({ length: 30 }, () => produce(writer, 'stuck', batchOf([value])))
   await turns()
   const beat = { groupId: 'g', generationId: 1, memberId: 'm' }
-  const served = Promise.all([
-    reader.send(APIS.Heartbeat, 4, beat),
-    fetchValues(reader, 'topic', 0),
-  ])
+  const served = Promise.all([reader.send(APIS.Heartbeat, 4, beat), fetchValues(reader, 'topic', 0)])
   const first = await Promise.race([served, turns().then(() => 'they wait')])
   log.autoCommit = true
   log.commit()

@@ -69,9 +69,7 @@ export class PartitionShareSource implements ShareSource {
       ...bounds,
       readCommitted,
     })
-    return answer instanceof Promise
-      ? answer.then((read) => sourceReadOf(read, bounds))
-      : sourceReadOf(answer, bounds)
+    return answer instanceof Promise ? answer.then((read) => sourceReadOf(read, bounds)) : sourceReadOf(answer, bounds)
   }
 
   offsetAt(timestampMs: number): ReturnType<ShareSource['offsetAt']> {
@@ -82,9 +80,7 @@ export class PartitionShareSource implements ShareSource {
     const errorCode = await this.#partition.confirmLeadership()
     const { role } = this.#partition
     const isEstablished = role.kind === 'leader' && role.established
-    return errorCode === ErrorCode.NONE && !isEstablished
-      ? ErrorCode.OFFSET_NOT_AVAILABLE
-      : errorCode
+    return errorCode === ErrorCode.NONE && !isEstablished ? ErrorCode.OFFSET_NOT_AVAILABLE : errorCode
   }
 
   watch(onProgress: () => void): () => void {
@@ -102,16 +98,9 @@ export class PartitionShareSource implements ShareSource {
     const inSyncReplicas = cluster.inSyncCount(partition)
     const result = partition.produce({ records, acks: -1, inSyncReplicas, zstdAllowed: true })
     if (result.kind === 'refused') return { errorCode: result.error, errorMessage: result.message }
-    const committed = new Promise<CommitOutcome>((resolve) =>
-      onceSafe(partition.log, result, resolve),
-    )
+    const committed = new Promise<CommitOutcome>((resolve) => onceSafe(partition.log, result, resolve))
     const late = (): ErrorCode => ErrorCode.REQUEST_TIMED_OUT
-    const errorCode = await withTimeout(
-      deadlines,
-      APPEND_TIMEOUT_MS,
-      committed.then(commitErrorCode),
-      late,
-    )
+    const errorCode = await withTimeout(deadlines, APPEND_TIMEOUT_MS, committed.then(commitErrorCode), late)
     return { errorCode, errorMessage: null }
   }
 }

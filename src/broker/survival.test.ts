@@ -47,9 +47,7 @@ async function startNode(env: Env): Promise<void> {
   const broker = new Broker({
     env,
     nodeId,
-    listeners: [
-      { name: 'PLAINTEXT', securityProtocol: 'PLAINTEXT', bind: { host: 'node', port: PORT } },
-    ],
+    listeners: [{ name: 'PLAINTEXT', securityProtocol: 'PLAINTEXT', bind: { host: 'node', port: PORT } }],
     host,
     controller,
     groups: groupsDouble(),
@@ -126,10 +124,7 @@ class SteadyProducer {
   }
 
   async #connectedRun(client: RawClient): Promise<void> {
-    const named = {
-      topics: [{ topicId: ZERO_UUID, name: TOPIC }],
-      includeTopicAuthorizedOperations: false,
-    }
+    const named = { topics: [{ topicId: ZERO_UUID, name: TOPIC }], includeTopicAuthorizedOperations: false }
     const metadata = await this.#patient(client.send(APIS.Metadata, 9, named))
     if (metadata.topics[0]?.partitions[0]?.leaderId !== 1) throw new RetryLater('no leader yet')
     if (this.#producerId < 0) {

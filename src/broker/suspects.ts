@@ -73,9 +73,7 @@ export class Suspects {
 
   #checkNow(): void {
     const { host } = this.#options.env
-    this.#check().catch((error: unknown) =>
-      host.fatal('suspect replicas could not be checked', error),
-    )
+    this.#check().catch((error: unknown) => host.fatal('suspect replicas could not be checked', error))
   }
 
   async #check(): Promise<void> {
@@ -91,9 +89,7 @@ export class Suspects {
 
   async #lookForLost(): Promise<void> {
     const { env, store, node } = this.#options
-    const leaderless = suspectsIn(store).filter(
-      (log) => !isOfFew(log) && node.leaderOf(log.id) === undefined,
-    )
+    const leaderless = suspectsIn(store).filter((log) => !isOfFew(log) && node.leaderOf(log.id) === undefined)
     const before = this.#lost.size
     const recorded = (id: LogId) => groupOf(this.#options.controller.image, id)?.voters
     this.#lost = await this.#groups.among(leaderless, recorded)
@@ -126,8 +122,7 @@ export class Suspects {
         const here = hasVoter(holdersOf(membershipOf(partition)), self)
         if (
           here &&
-          (broker.partitions.get(topic.name, index) === undefined ||
-            store.get(logIdOf(topic, index)) === undefined)
+          (broker.partitions.get(topic.name, index) === undefined || store.get(logIdOf(topic, index)) === undefined)
         ) {
           return false
         }
@@ -139,9 +134,7 @@ export class Suspects {
   #named(logs: readonly StoredLog[]): LogFields {
     const ids = new Set(logs.map(({ id }) => id))
     const names = [...this.#options.controller.image.topics.values()].flatMap((topic) =>
-      topic.partitions.flatMap(({ index }) =>
-        ids.has(logIdOf(topic, index)) ? [`${topic.name}-${index}`] : [],
-      ),
+      topic.partitions.flatMap(({ index }) => (ids.has(logIdOf(topic, index)) ? [`${topic.name}-${index}`] : [])),
     )
     return { count: logs.length, partitions: names.slice(0, NAMED_MAX).join(', ') }
   }

@@ -28,9 +28,7 @@ import { TierLists } from '../tiering/tier-list.ts'
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 4)
 const TOPIC_ID = 'dG9waWMtaWQtb2YtMTZiIQ'
 const LOG = asLogId(`${TOPIC_ID}-0`)
-const LIMITS: TierLimits = {
-  ...{ batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 },
-}
+const LIMITS: TierLimits = { ...{ batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 } }
 const CONFIG = {
   ...resolveTopicConfigs({ staticBroker: new Map() }),
   'remote.storage.enable': true,
@@ -78,8 +76,7 @@ class World {
     replica.beforeRead = () => this.#step()
     const log = {
       ...{ debug: () => {}, info: () => {}, warn: () => {}, child: () => log },
-      error: (message: string, fields?: object) =>
-        void this.#errors.push(`${message} ${JSON.stringify(fields)}`),
+      error: (message: string, fields?: object) => void this.#errors.push(`${message} ${JSON.stringify(fields)}`),
     }
     const env = { ...this.#time, random: this.#random, log }
     const store = this.#store
@@ -126,8 +123,7 @@ class World {
     const copying = new Copying({
       ...{ env, clusterId: 'cluster', store, lists, limits: LIMITS, metrics: new Metrics() },
       register: { stateOf, change },
-      partitions: () =>
-        here({ topic: 'payments', log: replica, transactions: replica, copies: true }),
+      partitions: () => here({ topic: 'payments', log: replica, transactions: replica, copies: true }),
       bytesPerSecond: () => 1e6,
       isBusy: () => false,
     })
@@ -270,9 +266,7 @@ class World {
     const state = this.#register.inForce(LOG)
     const copied = state === undefined ? [] : this.#copied(state.manifest)
     for (let offset = logStart; offset < end; offset = asOffset(offset + 1)) {
-      const disks = replicas.filter(
-        ({ localStart, logEnd }) => localStart <= offset && offset < logEnd.offset,
-      )
+      const disks = replicas.filter(({ localStart, logEnd }) => localStart <= offset && offset < logEnd.offset)
       const isCopied = copied.some(([from, to]) => from <= offset && offset < to)
       assert.ok(disks.length >= 2 || isCopied, `offset ${offset} is on ${disks.length} disks`)
     }

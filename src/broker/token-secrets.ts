@@ -39,9 +39,7 @@ export class TokenSecrets {
     const { delegationTokens: tokens } = this.#metadata.image
     if (this.#ids?.of !== tokens) {
       this.#forget(tokens)
-      const bySecret = new Map(
-        Array.from(tokens.keys(), (id) => [inBase64(this.secretOf(id)), id] as const),
-      )
+      const bySecret = new Map(Array.from(tokens.keys(), (id) => [inBase64(this.secretOf(id)), id] as const))
       this.#ids = { of: tokens, bySecret }
     }
     return this.#ids.bySecret.get(inBase64(secret))

@@ -12,19 +12,14 @@ test('every listener tells its own addresses', async (t) => {
   const rig = await rigFor(t, { listeners: ['INSIDE', 'OUTSIDE'] })
   for (const name of ['INSIDE', 'OUTSIDE']) {
     const client = await rig.connect(name)
-    const metadata = await client.send(APIS.Metadata, 12, {
-      topics: [],
-      includeTopicAuthorizedOperations: false,
-    })
+    const metadata = await client.send(APIS.Metadata, 12, { topics: [], includeTopicAuthorizedOperations: false })
     const expected = `${name.toLowerCase()}.example`
     assert.deepEqual(
       metadata.brokers.map(({ nodeId, host }) => [nodeId, host]),
       [[1, expected]],
     )
     assert.equal(metadata.controllerId, 1)
-    const cluster = await client.send(APIS.DescribeCluster, 1, {
-      includeClusterAuthorizedOperations: true,
-    })
+    const cluster = await client.send(APIS.DescribeCluster, 1, { includeClusterAuthorizedOperations: true })
     assert.deepEqual([cluster.brokers[0]?.host, cluster.controllerId], [expected, 1])
     assert.equal(cluster.clusterId, metadata.clusterId)
   }
@@ -51,11 +46,7 @@ test('metadata names topics in every version, and creates them where it may', as
     const [topic] = answer.topics
     assert.deepEqual([topic?.errorCode, topic?.name], [ErrorCode.NONE, 'here'])
     assert.deepEqual(
-      topic?.partitions.map(({ partitionIndex, leaderId, isrNodes }) => ({
-        partitionIndex,
-        leaderId,
-        isrNodes,
-      })),
+      topic?.partitions.map(({ partitionIndex, leaderId, isrNodes }) => ({ partitionIndex, leaderId, isrNodes })),
       [
         { partitionIndex: 0, leaderId: 1, isrNodes: [1] },
         { partitionIndex: 1, leaderId: 1, isrNodes: [1] },
@@ -69,10 +60,7 @@ test('metadata names topics in every version, and creates them where it may', as
   const created = await client.send(APIS.Metadata, 9, named('new', true))
   assert.equal(created.topics[0]?.errorCode, ErrorCode.NONE)
   assert.equal((await produce(client, 'new', batchOf(['a']))).errorCode, ErrorCode.NONE)
-  const all = await client.send(APIS.Metadata, 1, {
-    topics: null,
-    includeTopicAuthorizedOperations: false,
-  })
+  const all = await client.send(APIS.Metadata, 1, { topics: null, includeTopicAuthorizedOperations: false })
   assert.deepEqual(all.topics.map(({ name }) => name).toSorted(), ['here', 'new'])
   const byId = await client.send(APIS.Metadata, 12, {
     topics: [
@@ -132,9 +120,7 @@ test('a topic that is deleted and created again is another one', async (t) => {
   assert.equal(gone.errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   const [created] = (
     await client.send(APIS.CreateTopics, 7, {
-      topics: [
-        { name: 'again', numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] },
-      ],
+      topics: [{ name: 'again', numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }],
     })
   ).topics
   assert.equal(created?.errorCode, ErrorCode.NONE)
@@ -151,8 +137,7 @@ test('topics stay where their deletion is switched off', async (t) => {
   const client = await rig.connect()
   await rig.createTopic('kept')
   const errorOf = async (version: number) => {
-    const kept =
-      version < 6 ? { topicNames: ['kept'] } : { topics: [{ name: 'kept', topicId: ZERO_UUID }] }
+    const kept = version < 6 ? { topicNames: ['kept'] } : { topics: [{ name: 'kept', topicId: ZERO_UUID }] }
     const answer = await client.send(rig.APIS.DeleteTopics, version, { ...kept, timeoutMs: 100 })
     return answer.responses[0]?.errorCode
   }
@@ -204,9 +189,7 @@ test('partitions are added, configs change what is accepted, records are deleted
     topics: [{ name: 'grow', partitions: [{ partitionIndex: 2, offset: -1 }] }],
     timeoutMs: 1000,
   })
-  assert.deepEqual(removed.topics[0]?.partitions, [
-    { partitionIndex: 2, lowWatermark: 1, errorCode: 0 },
-  ])
+  assert.deepEqual(removed.topics[0]?.partitions, [{ partitionIndex: 2, lowWatermark: 1, errorCode: 0 }])
   const early = await client.send(APIS.Fetch, 11, fetchRequest('grow', 0, { partitions: [2] }))
   assert.equal(early.responses[0]?.partitions[0]?.errorCode, ErrorCode.OFFSET_OUT_OF_RANGE)
 })
@@ -216,11 +199,7 @@ test('topics are described in pages', async (t) => {
   const client = await rig.connect()
   for (const name of ['c', 'a', 'b']) await rig.createTopic(name, { partitions: 2 })
   const page = (cursor: { topicName: string; partitionIndex: number } | null) =>
-    client.send(APIS.DescribeTopicPartitions, 0, {
-      topics: [],
-      responsePartitionLimit: 3,
-      cursor,
-    })
+    client.send(APIS.DescribeTopicPartitions, 0, { topics: [], responsePartitionLimit: 3, cursor })
   const first = await page(null)
   assert.deepEqual(
     first.topics.map(({ name, partitions }) => [name, partitions.length]),

@@ -40,10 +40,7 @@ test('users get passwords, have them changed and lose them', async (t) => {
   const { rig, alter, describe } = await usersRig(t)
   assert.deepEqual(await describe(null), [])
   const both = [upsertion('alice', SHA_256), upsertion('alice', SHA_512, 16_384)]
-  assert.deepEqual(await alter([...both, upsertion('bob', SHA_256)]), {
-    alice: 'NONE',
-    bob: 'NONE',
-  })
+  assert.deepEqual(await alter([...both, upsertion('bob', SHA_256)]), { alice: 'NONE', bob: 'NONE' })
   assert.deepEqual((await describe([])).toSorted(), ['alice 0 1:4096 2:16384', 'bob 0 1:4096'])
   assert.deepEqual(await alter([upsertion('bob', SHA_256, 5000)]), { bob: 'NONE' })
   const gone = [
@@ -115,9 +112,7 @@ test('the log says who changed which users, and nothing of their passwords', asy
 
 test('a restored user gets what the nodes keep of a password, of the right length', async (t) => {
   const { alter, describe } = await usersRig(t)
-  const keysOf = (bytes: number) => ({
-    keys: { storedKey: Buffer.alloc(bytes, 1), serverKey: Buffer.alloc(bytes, 2) },
-  })
+  const keysOf = (bytes: number) => ({ keys: { storedKey: Buffer.alloc(bytes, 1), serverKey: Buffer.alloc(bytes, 2) } })
   assert.deepEqual(
     await alter([
       { ...upsertion('alice', SHA_256), ...keysOf(32) },

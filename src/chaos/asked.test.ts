@@ -4,13 +4,7 @@ import { test } from 'node:test'
 import { Failure } from '../base/failure.ts'
 import { optionsOf, type ChaosArguments } from './asked.ts'
 
-const usual: ChaosArguments = {
-  nodes: '3',
-  partitions: '6',
-  acks: 'all',
-  client: 'chronik',
-  repeat: '1',
-}
+const usual: ChaosArguments = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1' }
 
 test('the command that runs the same again has the seed, and what is not usual', async () => {
   const { command, seed, replicas } = await optionsOf('cascade', { ...usual, nodes: '5' })
@@ -37,11 +31,7 @@ const refused: readonly (readonly [string | undefined, Partial<ChaosArguments>, 
     { bootstrap: '127.0.0.1:1', faultCommand: 'true' },
     /permanently destroys a cluster, so it starts its own/,
   ],
-  [
-    'cascade',
-    { port: '65500' },
-    /--port: the nodes need 120 ports, so the first can be at most 65416/,
-  ],
+  ['cascade', { port: '65500' }, /--port: the nodes need 120 ports, so the first can be at most 65416/],
   ['grow', { nodes: '7' }, /a run has at most 7; give 3 or 5/],
   ['reassign', { replicas: '2' }, /give at least 3/],
   ['shrink', { bootstrap: '127.0.0.1:1', faultCommand: 'true' }, /omit --bootstrap/],
@@ -51,8 +41,7 @@ const refused: readonly (readonly [string | undefined, Partial<ChaosArguments>, 
 
 for (const [name, given, message] of refused) {
   test(`refused: ${name ?? 'no scenario'} ${JSON.stringify(given)}`, async () => {
-    const isUsage = (error: unknown) =>
-      error instanceof Failure && error.exitCode === 2 && message.test(error.message)
+    const isUsage = (error: unknown) => error instanceof Failure && error.exitCode === 2 && message.test(error.message)
     await assert.rejects(optionsOf(name, { ...usual, ...given }), isUsage)
   })
 }

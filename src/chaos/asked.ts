@@ -43,17 +43,14 @@ export async function optionsOf(name: string | undefined, given: ChaosArguments)
   const scenario = timed(scenarioOf(name, given), given)
   const nodes = wholeNumber(given.nodes, '--nodes')
   if (!NODES.includes(nodes)) throw usage(`--nodes: ${nodes} is not 3, 5 or 7`)
-  const replicas =
-    given.replicas === undefined ? nodes : wholeNumber(given.replicas, '--replicas', 1)
+  const replicas = given.replicas === undefined ? nodes : wholeNumber(given.replicas, '--replicas', 1)
   if (replicas > nodes && given.bootstrap === undefined) {
     throw usage(`--replicas: ${nodes} nodes can't hold ${replicas} replicas of a partition`)
   }
   if (scenario.founders !== undefined) checkScalable(scenario, { nodes, replicas })
-  if (given.acks !== 'all' && given.acks !== '1')
-    throw usage(`--acks: ${given.acks} is not all or 1`)
+  if (given.acks !== 'all' && given.acks !== '1') throw usage(`--acks: ${given.acks} is not all or 1`)
   const client = await clientOf(given.client)
-  const seed =
-    given.seed === undefined ? Math.floor(Math.random() * 1e6) : wholeNumber(given.seed, '--seed')
+  const seed = given.seed === undefined ? Math.floor(Math.random() * 1e6) : wholeNumber(given.seed, '--seed')
   const { program, args, text } = thisProgram()
   const { bootstrap, faultCommand } = given
   if (bootstrap !== undefined) parseAddresses(bootstrap, '--bootstrap')
@@ -86,14 +83,10 @@ function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
   }
   const scenario = scenarios.find((known) => known.name === name)
   if (scenario?.backedUp === true && given.bootstrap !== undefined) {
-    throw usage(
-      `${scenario.name} permanently destroys a cluster, so it starts its own: omit --bootstrap`,
-    )
+    throw usage(`${scenario.name} permanently destroys a cluster, so it starts its own: omit --bootstrap`)
   }
   if (scenario?.founders !== undefined && given.bootstrap !== undefined) {
-    throw usage(
-      `${scenario.name} needs a cluster whose size it controls, so it starts its own: omit --bootstrap`,
-    )
+    throw usage(`${scenario.name} needs a cluster whose size it controls, so it starts its own: omit --bootstrap`)
   }
   if (scenario !== undefined) return scenario
   const names = scenarios.map((known) => known.name)
@@ -103,14 +96,9 @@ function scenarioOf(name: string | undefined, given: ChaosArguments): Scenario {
   throw usage(`there is no scenario "${name}"; ${hint}`)
 }
 
-function checkScalable(
-  { name }: Scenario,
-  { nodes, replicas }: Pick<Asked, 'nodes' | 'replicas'>,
-): void {
+function checkScalable({ name }: Scenario, { nodes, replicas }: Pick<Asked, 'nodes' | 'replicas'>): void {
   if (nodes + EXTRA_NODES > NODES_MAX) {
-    throw usage(
-      `--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`,
-    )
+    throw usage(`--nodes: ${name} uses ${EXTRA_NODES} more nodes, and a run has at most ${NODES_MAX}; give 3 or 5`)
   }
   if (replicas < 3) {
     throw usage(`--replicas: ${name} kills nodes while replicas move; give at least 3`)
@@ -119,8 +107,7 @@ function checkScalable(
 
 function timed(scenario: Scenario, { minutes }: ChaosArguments): Scenario {
   if (minutes === undefined) return scenario
-  if (scenario.lasts !== true)
-    throw usage(`--minutes applies only to mixed; use --repeat for ${scenario.name}`)
+  if (scenario.lasts !== true) throw usage(`--minutes applies only to mixed; use --repeat for ${scenario.name}`)
   const value = Number(minutes)
   if (!(value > 0)) throw usage(`--minutes: ${minutes} is not a positive number`)
   return { ...scenario, roundMs: value * 60_000 }
@@ -166,9 +153,7 @@ async function portBase(given: string | undefined): Promise<number> {
   if (given !== undefined) {
     const first = wholeNumber(given, '--port', 1)
     if (first > PORT_HIGHEST) {
-      throw usage(
-        `--port: the nodes need ${PORTS} ports, so the first can be at most ${PORT_HIGHEST}`,
-      )
+      throw usage(`--port: the nodes need ${PORTS} ports, so the first can be at most ${PORT_HIGHEST}`)
     }
     const taken = await takenPort(first)
     if (taken === undefined) return first

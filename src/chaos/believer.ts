@@ -21,10 +21,7 @@ export async function believe(
   return async () => {
     if (direct === undefined) return
     await Promise.all(
-      partitions.flatMap((partition) => [
-        direct.produce(partition, BROKER_MS_MAX),
-        direct.fetch(partition, 0),
-      ]),
+      partitions.flatMap((partition) => [direct.produce(partition, BROKER_MS_MAX), direct.fetch(partition, 0)]),
     )
     direct.close()
   }

@@ -26,30 +26,13 @@ const table = {
   /** Nothing passes between it and the other nodes. Clients still reach it. */
   'cut-off': { kind: 'partition', text: 'isolated', mend: 'heal', down: 'cut off', deposed: true },
   /** What it sends reaches no other node. */
-  mute: {
-    kind: 'partition',
-    text: 'isolated (outbound blocked)',
-    mend: 'heal',
-    down: 'cut off',
-    deposed: true,
-  },
+  mute: { kind: 'partition', text: 'isolated (outbound blocked)', mend: 'heal', down: 'cut off', deposed: true },
   /** What the others send does not reach it. */
-  deafen: {
-    kind: 'partition',
-    text: 'isolated (inbound blocked)',
-    mend: 'heal',
-    down: 'cut off',
-    deposed: true,
-  },
+  deafen: { kind: 'partition', text: 'isolated (inbound blocked)', mend: 'heal', down: 'cut off', deposed: true },
   /** Its disk takes no more. */
   'fill-disk': { kind: 'disk-full', text: 'has a full disk', mend: 'free-disk', down: null },
   /** SIGKILL, and bytes of its files are others when it starts again. */
-  corrupt: {
-    kind: 'corruption',
-    text: 'killed, files corrupted',
-    mend: 'restart',
-    down: 'killed',
-  },
+  corrupt: { kind: 'corruption', text: 'killed, files corrupted', mend: 'restart', down: 'killed' },
   /** Bytes of its files are others while it runs. */
   rot: { kind: 'corruption', text: 'has corrupted files', mend: null, down: null },
   /** SIGKILL, and its files are gone for ever. */

@@ -14,10 +14,7 @@ export interface Expectation {
 /** Writes may wait so long for a new leader, on whatever machine. */
 const PAUSE_MS_MAX = 15_000
 
-export const everythingAcknowledged: Expectation = {
-  text: 'Every record is acknowledged.',
-  judge: allAcknowledged,
-}
+export const everythingAcknowledged: Expectation = { text: 'Every record is acknowledged.', judge: allAcknowledged }
 
 export const goesOn: Expectation = {
   text: `A majority is up: every record is acknowledged, and writes stall for at most ${PAUSE_MS_MAX / 1000} s.`,

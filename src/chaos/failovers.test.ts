@@ -6,13 +6,7 @@ import { failoversOf } from './failovers.ts'
 import type { Break } from './journal.ts'
 import { leaderSpans, timelineOf } from './timeline.ts'
 
-const seen = (
-  atMs: number,
-  node: number,
-  partition: number,
-  leader: number,
-  epoch: number,
-): Seen => ({
+const seen = (atMs: number, node: number, partition: number, leader: number, epoch: number): Seen => ({
   ...{ atMs, node, partition, leader, epoch },
   replicas: [1, 2, 3],
   isr: [1, 2, 3],

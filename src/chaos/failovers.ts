@@ -18,17 +18,12 @@ export function failoversOf(
       ['recovery', one.recoveryMs],
       ['back in sync', one.backInSyncMs],
     ]
-    return figures.flatMap(([what, ms]) =>
-      ms === undefined ? [] : { what, ms: Math.round(ms), fault },
-    )
+    return figures.flatMap(([what, ms]) => (ms === undefined ? [] : { what, ms: Math.round(ms), fault }))
   })
 }
 
 /** Until the last of the partitions that lost their leader had another. Undefined where none did, or it came back before. */
-function newLeaderMs(
-  { orphans, node, fromMs, toMs }: Break,
-  log: readonly Seen[],
-): number | undefined {
+function newLeaderMs({ orphans, node, fromMs, toMs }: Break, log: readonly Seen[]): number | undefined {
   const untilMs = toMs ?? Infinity
   return latest(
     orphans.map((partition) => {

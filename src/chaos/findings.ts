@@ -59,8 +59,7 @@ export function findingsOf(found: FoundByRun): Findings {
   const durationMs = Math.round(endedMs - startedMs)
   const since = (ms: number) => Math.round(ms - startedMs)
   const toMs = (one: Break) => (one.toMs === undefined ? null : since(one.toMs))
-  const owed =
-    reading?.whole === undefined ? undefined : owedAfter(losses, found.history, reading.whole)
+  const owed = reading?.whole === undefined ? undefined : owedAfter(losses, found.history, reading.whole)
   const anomalies = owed === undefined ? [] : [...owed.anomalies, ...checkHistory(owed.history)]
   return {
     version: 1,
@@ -119,9 +118,6 @@ export function findingsOf(found: FoundByRun): Findings {
   }
 }
 
-function reported(
-  { name, where, text, records = [] }: Anomaly,
-  reproduce: string,
-): ReportedAnomaly {
+function reported({ name, where, text, records = [] }: Anomaly, reproduce: string): ReportedAnomaly {
   return { name, where, text, records, reproduce }
 }

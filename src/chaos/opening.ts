@@ -61,11 +61,9 @@ export class Opening {
     return this.#drivers
   }
 
-  async open(recorder: Recorder): Promise<{
-    readonly subject: ChaosCluster
-    readonly monitor: Monitor
-    readonly driver: Driver
-  }> {
+  async open(
+    recorder: Recorder,
+  ): Promise<{ readonly subject: ChaosCluster; readonly monitor: Monitor; readonly driver: Driver }> {
     const subject = await this.#find()
     await this.#makeTopic(subject)
     const monitor = this.#watch(subject)
@@ -73,10 +71,7 @@ export class Opening {
   }
 
   /** A cluster beside those that there are, without the topic. */
-  async openAnother(place: PlaceOfCluster): Promise<{
-    readonly subject: ChaosCluster
-    readonly monitor: Monitor
-  }> {
+  async openAnother(place: PlaceOfCluster): Promise<{ readonly subject: ChaosCluster; readonly monitor: Monitor }> {
     const subject = await this.#startCluster(place)
     return { subject, monitor: this.#watch(subject) }
   }

@@ -41,9 +41,7 @@ export async function perform(asked: Asked, given: ChaosArguments): Promise<void
   const { stdout } = process
   const { colour } = terminalOf(stdout)
   const width = Math.min(stdout.columns ?? COLUMNS, COLUMNS)
-  stdout.write(
-    given.json === true ? `${JSON.stringify(report)}\n` : renderText(report, { colour, width }),
-  )
+  stdout.write(given.json === true ? `${JSON.stringify(report)}\n` : renderText(report, { colour, width }))
   if (given.report !== undefined) say(`report: ${writeReport(given.report, report)}`)
   // Whoever interrupts a run in which nothing went wrong has nothing to look into.
   const isToExplain = outcome === 'failed' || (!ok && report.end.how !== 'interrupted')
@@ -63,9 +61,7 @@ export function workDirectory(temporary: string): string {
     return mkdtempSync(path.join(temporary, 'chronik-chaos-'))
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error)
-    throw new Failure(
-      `can't create a directory for the nodes: ${why}; give a writable directory in TMPDIR`,
-    )
+    throw new Failure(`can't create a directory for the nodes: ${why}; give a writable directory in TMPDIR`)
   }
 }
 

@@ -5,12 +5,7 @@ import type { CallOutcome } from './history/history.ts'
 import { everythingAcknowledged, goesOn, nothingAcknowledged } from './expectations.ts'
 import { phasesOf, unavailableMs } from './phases.ts'
 
-function delivery(
-  n: number,
-  sentMs: number,
-  settledMs?: number,
-  outcome: CallOutcome = 'ok',
-): Delivery {
+function delivery(n: number, sentMs: number, settledMs?: number, outcome: CallOutcome = 'ok'): Delivery {
   const settled = settledMs === undefined ? undefined : outcome
   const text = outcome === 'ok' ? '' : 'produce: NOT_ENOUGH_REPLICAS after 30 ms'
   return { n, partition: 0, sentMs, settledMs, outcome: settled, offset: n, text }
@@ -51,22 +46,15 @@ test('rounds of a phase are one phase, and each is judged', () => {
 
 test('without a majority, only what is acknowledged before the end of the phase is wrong', () => {
   const judged = (settledMs: number) =>
-    phasesOf(
-      [{ name: 'b', expectation: nothingAcknowledged, ...span(0, 100) }],
-      [delivery(0, 10, settledMs)],
-      0,
-    )[0]?.unmet
+    phasesOf([{ name: 'b', expectation: nothingAcknowledged, ...span(0, 100) }], [delivery(0, 10, settledMs)], 0)[0]
+      ?.unmet
   assert.deepEqual(judged(150), [])
   assert.deepEqual(judged(50), ['1 record was acknowledged without a majority.'])
 })
 
 test('a majority may pause, but not for long', () => {
   const judged = (settledMs: number) =>
-    phasesOf(
-      [{ name: 'c', expectation: goesOn, ...span(0, 60_000) }],
-      [delivery(0, 10, settledMs)],
-      0,
-    )[0]?.unmet.length
+    phasesOf([{ name: 'c', expectation: goesOn, ...span(0, 60_000) }], [delivery(0, 10, settledMs)], 0)[0]?.unmet.length
   assert.equal(judged(5_000), 0)
   assert.equal(judged(30_000), 1)
 })

@@ -21,11 +21,7 @@ export interface PhaseFigures {
 }
 
 /** In the order in which they first began. `deliveries`: ascending by `sentMs`. */
-export function phasesOf(
-  spans: readonly PhaseSpan[],
-  deliveries: readonly Delivery[],
-  startedMs: number,
-): Phase[] {
+export function phasesOf(spans: readonly PhaseSpan[], deliveries: readonly Delivery[], startedMs: number): Phase[] {
   return [...Map.groupBy(spans, ({ name }) => name)].map(([name, rounds]) => {
     const sent = rounds.map((span) => sentIn(deliveries, span))
     const figures = rounds.map((span, i) => figuresOf(span, sent[i] ?? [], deliveries))
@@ -69,11 +65,7 @@ function firstSentAt(deliveries: readonly Delivery[], atMs: number): number {
   return low
 }
 
-function figuresOf(
-  span: PhaseSpan,
-  sent: readonly Delivery[],
-  deliveries: readonly Delivery[],
-): PhaseFigures {
+function figuresOf(span: PhaseSpan, sent: readonly Delivery[], deliveries: readonly Delivery[]): PhaseFigures {
   const acknowledged = sent.filter(({ outcome }) => outcome === 'ok')
   return {
     attempted: sent.length,
@@ -108,8 +100,7 @@ export function latencyOf(acknowledged: readonly Delivery[]): LatencyFigures | n
   const sorted = acknowledged
     .map(({ sentMs, settledMs = sentMs }) => Math.max(0, settledMs - sentMs))
     .toSorted((a, b) => a - b)
-  const at = (share: number) =>
-    Math.round((sorted[Math.ceil(sorted.length * share) - 1] ?? 0) * 10) / 10
+  const at = (share: number) => Math.round((sorted[Math.ceil(sorted.length * share) - 1] ?? 0) * 10) / 10
   return { p50: at(0.5), p99: at(0.99), max: at(1) }
 }
 

@@ -42,8 +42,7 @@ export class Progressing {
     const { subject, monitor, drivers, view, journal, partitions } = this.#parts
     const { repeat, scenario } = this.#options
     const atMs = nowMs()
-    const settled = (outcome: CallOutcome): number =>
-      drivers.reduce((sum, driver) => sum + driver.settled[outcome], 0)
+    const settled = (outcome: CallOutcome): number => drivers.reduce((sum, driver) => sum + driver.settled[outcome], 0)
     const ok = settled('ok')
     const rate = ((ok - this.#acknowledged) * 1000) / Math.max(1, atMs - this.#atMs)
     this.#acknowledged = ok

@@ -15,35 +15,19 @@ export interface LastReading {
   readonly readBack: readonly ReadBack[]
 }
 
-export async function readBack(
-  env: ClientEnv,
-  recorder: Recorder,
-  where: TopicAt,
-): Promise<LastReading> {
+export async function readBack(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<LastReading> {
   const startedMs = nowMs()
   let whole: readonly WholePartition[]
   try {
     whole = await recordWhole(env, recorder, where)
   } catch (error) {
-    return {
-      whole: undefined,
-      readBack: [{ client: 'chronik', result: 'failed', text: textOf(error) }],
-    }
+    return { whole: undefined, readBack: [{ client: 'chronik', result: 'failed', text: textOf(error) }] }
   }
-  const ours: ReadBack = {
-    client: 'chronik',
-    result: 'equal',
-    ...amount(whole, startedMs),
-    text: '',
-  }
+  const ours: ReadBack = { client: 'chronik', result: 'equal', ...amount(whole, startedMs), text: '' }
   return { whole, readBack: [ours, await byLibrdkafka(recorder, where, whole)] }
 }
 
-async function byLibrdkafka(
-  recorder: Recorder,
-  where: TopicAt,
-  whole: readonly WholePartition[],
-): Promise<ReadBack> {
+async function byLibrdkafka(recorder: Recorder, where: TopicAt, whole: readonly WholePartition[]): Promise<ReadBack> {
   const client = 'librdkafka'
   const missing = await loadClients.librdkafka.missing()
   if (missing !== undefined) return { client, result: 'skipped', text: `${missing}.` }
@@ -58,12 +42,7 @@ async function byLibrdkafka(
       theirs.map((records) => ({ records })),
       startedMs,
     )
-    return {
-      client,
-      result: text === undefined ? 'equal' : 'different',
-      ...found,
-      text: text ?? '',
-    }
+    return { client, result: text === undefined ? 'equal' : 'different', ...found, text: text ?? '' }
   } catch (error) {
     return { client, result: 'failed', text: textOf(error) }
   }

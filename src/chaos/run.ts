@@ -171,12 +171,7 @@ export class ChaosRun {
   }
 
   #prepareDisaster(parts: StageParts): Disaster {
-    const [env, recorder, options, opening] = [
-      this.#env,
-      this.#recorder,
-      this.#options,
-      this.#opening,
-    ]
+    const [env, recorder, options, opening] = [this.#env, this.#recorder, this.#options, this.#opening]
     const moved = async (): Promise<void> => {
       await over(this.#tail?.close())
       const { topic, partitions } = options

@@ -14,10 +14,7 @@ test('series of a name are summed, buckets left out', () => {
     'chronik_odd NaN',
     '',
   ].join('\n')
-  assert.deepEqual(valuesIn(text), {
-    chronik_elections_total: 5,
-    chronik_commit_duration_seconds_sum: 0.25,
-  })
+  assert.deepEqual(valuesIn(text), { chronik_elections_total: 5, chronik_commit_duration_seconds_sum: 0.25 })
 })
 
 test('two readings are compared record by record', () => {

@@ -36,8 +36,7 @@ export class SmallDisk {
   /** As an operator enlarges a volume while it is in use. */
   async resize(megabytes: number): Promise<void> {
     const refused = await mount('-o', `remount,size=${megabytes}m`, this.#directory)
-    if (refused !== undefined)
-      throw new Failure(`${this.#directory} could not be resized: ${refused}`)
+    if (refused !== undefined) throw new Failure(`${this.#directory} could not be resized: ${refused}`)
   }
 
   get #filler(): string {

@@ -115,8 +115,7 @@ export class Stage {
 
   get disaster(): Disaster {
     const { disaster } = this.#parts
-    if (disaster === undefined)
-      throw new Error('internal error: this scenario runs without a backup')
+    if (disaster === undefined) throw new Error('internal error: this scenario runs without a backup')
     return disaster
   }
 
@@ -273,10 +272,7 @@ export class Stage {
       return last === '' ? [] : `Last log line of node ${id}: ${last}`
     })
     const seconds = WHOLE_MS_MAX / 1000
-    return [
-      `After ${seconds} s not all replicas were in sync: ${missing.slice(0, 4).join('; ')}.`,
-      ...said,
-    ].join(' ')
+    return [`After ${seconds} s not all replicas were in sync: ${missing.slice(0, 4).join('; ')}.`, ...said].join(' ')
   }
 
   #later(work: () => Promise<void>): void {
@@ -292,11 +288,7 @@ export class Stage {
     return scrape(new Map([...http].filter(([id]) => running.includes(id))))
   }
 
-  #keep(
-    of: Break,
-    label: MetricSample['label'],
-    samples: readonly Omit<MetricSample, 'fault' | 'label'>[],
-  ): void {
+  #keep(of: Break, label: MetricSample['label'], samples: readonly Omit<MetricSample, 'fault' | 'label'>[]): void {
     this.#parts.journal.samples.push(...samples.map((sample) => ({ ...sample, label, of })))
   }
 }

@@ -20,10 +20,7 @@ export class Tail {
   #closed = false
 
   constructor(env: ClientEnv, recorder: Recorder, { bootstrap, topic, partitions }: TopicAt) {
-    this.#cluster = new Cluster(env, {
-      bootstrap: addressesOf(bootstrap),
-      clientId: NAME,
-    })
+    this.#cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap), clientId: NAME })
     this.#consumer = new Consumer(this.#cluster)
     this.#recorder = recorder
     const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))

@@ -11,11 +11,7 @@ const SLICES_MAX = 600
 const SLICE_MS = [100, 200, 500, 1_000, 2_000, 5_000, 10_000, 30_000, 60_000] as const
 
 /** Times of the deliveries are in milliseconds since 1970, as is `startedMs`. */
-export function timelineOf(
-  deliveries: readonly Delivery[],
-  startedMs: number,
-  durationMs: number,
-): Timeline {
+export function timelineOf(deliveries: readonly Delivery[], startedMs: number, durationMs: number): Timeline {
   const everyMs = SLICE_MS.find((ms) => durationMs / ms <= SLICES_MAX) ?? 60_000
   const count = Math.max(1, Math.ceil(durationMs / everyMs))
   const slices: Delivery[][] = Array.from({ length: count }, () => [])
@@ -55,11 +51,7 @@ export function leaderSpans(
       since.set(node, { fromMs: atMs, partitions })
     }
   }
-  const end = (
-    node: number,
-    { fromMs, partitions }: { fromMs: number; partitions: number },
-    toMs: number,
-  ): void => {
+  const end = (node: number, { fromMs, partitions }: { fromMs: number; partitions: number }, toMs: number): void => {
     const at = (ms: number) => Math.max(0, Math.round(ms - times.startedMs))
     if (toMs > fromMs) spans.push({ node, fromMs: at(fromMs), toMs: at(toMs), partitions })
   }

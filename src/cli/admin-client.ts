@@ -11,19 +11,8 @@ import type { AcceptedLosses, Losses, LossRequest } from '../admin/loss-admin.ts
 import { hostPort, isLoopback } from '../base/hosts.ts'
 import { NetError } from '../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../env/node/http-client.ts'
-import {
-  COMMAND_CONFIG_ENVIRONMENT,
-  HTTP_ENVIRONMENT,
-  TOKEN_ENVIRONMENT,
-} from './access-variables.ts'
-import {
-  DEFAULT_HTTP,
-  encryptionHint,
-  type Entry,
-  httpTarget,
-  LOGIN_HINT,
-  TIMEOUT_DEFAULT_S,
-} from './admin-entry.ts'
+import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
+import { DEFAULT_HTTP, encryptionHint, type Entry, httpTarget, LOGIN_HINT, TIMEOUT_DEFAULT_S } from './admin-entry.ts'
 import { type Address, parseAddress } from '../base/given-values.ts'
 import type { DataWorld } from './data-world.ts'
 import { Failure } from '../base/failure.ts'
@@ -83,10 +72,7 @@ export function withHttp(command: Command): Command {
       '--http <host:port>',
       `HTTP addresses of the nodes, comma-separated (default: $${HTTP_ENVIRONMENT} or ${DEFAULT_HTTP})`,
     )
-    .option(
-      '--token-file <path>',
-      `file with the bearer token of the HTTP API (default: $${TOKEN_ENVIRONMENT})`,
-    )
+    .option('--token-file <path>', `file with the bearer token of the HTTP API (default: $${TOKEN_ENVIRONMENT})`)
 }
 
 export function withAdminAccess(command: Command): Command {
@@ -175,9 +161,7 @@ export class AdminClient {
     let after = ''
     for (;;) {
       const path = `?partitions=true${filter}${after}`
-      const { page } = await this.#retrying(() =>
-        this.#ask<{ readonly page: PartitionPage }>('GET', path),
-      )
+      const { page } = await this.#retrying(() => this.#ask<{ readonly page: PartitionPage }>('GET', path))
       yield* page.partitions
       if (page.next === null) return
       after = `&after=${encodeURIComponent(page.next)}`
@@ -185,10 +169,7 @@ export class AdminClient {
   }
 
   /** All metadata, for a backup; without it where `after` is still in force. */
-  metadataCopy(options: {
-    readonly after: number | undefined
-    readonly secrets: boolean
-  }): Promise<CopiedMetadata> {
+  metadataCopy(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedMetadata> {
     const { after, secrets } = options
     const known = after === undefined ? '' : `&after=${after}`
     return this.#ask<CopiedMetadata>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
@@ -204,11 +185,7 @@ export class AdminClient {
   }
 
   /** A GET below `/cluster` for which the node asks other nodes, so it gets the whole timeout. */
-  query<T>(
-    name: 'reassignments' | 'balance' | 'removal',
-    fields: Query,
-    options: AskOptions = {},
-  ): Promise<T> {
+  query<T>(name: 'reassignments' | 'balance' | 'removal', fields: Query, options: AskOptions = {}): Promise<T> {
     const pairs = Object.entries(fields).flatMap(([key, value]) =>
       value === undefined ? [] : `${key}=${encodeURIComponent(value)}`,
     )
@@ -229,9 +206,7 @@ export class AdminClient {
   addFallbacks({ nodes, nodeId: asked }: ClusterStatus): void {
     const isLocal = isLoopback(this.#addresses[0]!.host)
     const others = nodes
-      .flatMap(({ nodeId, http }) =>
-        nodeId === asked || http === null ? [] : parseAddress(http, `node ${nodeId}`),
-      )
+      .flatMap(({ nodeId, http }) => (nodeId === asked || http === null ? [] : parseAddress(http, `node ${nodeId}`)))
       // The loopback address of a remote node leads to something else from here.
       .filter(({ host }) => isLocal || !isLoopback(host))
     const known = new Set(this.#addresses.map(hostPort))
@@ -239,11 +214,7 @@ export class AdminClient {
   }
 
   /** Also asks the node that an answer names as the one that can do it. */
-  change<T>(
-    verb: ChangeVerb,
-    body: unknown,
-    { isRepeatable = verb !== 'claim-tiers' } = {},
-  ): Promise<T> {
+  change<T>(verb: ChangeVerb, body: unknown, { isRepeatable = verb !== 'claim-tiers' } = {}): Promise<T> {
     const attempt = async (): Promise<T> => {
       await this.#findNode()
       return this.#ask<T>('POST', `/${verb}`, body, { isRepeatable })
@@ -301,9 +272,7 @@ export class AdminClient {
       }
       // A node of an earlier version has no such route.
       const isOlder =
-        NEW_PATHS.some((one) => path.startsWith(one)) &&
-        outcome.kind === 'error' &&
-        outcome.error.code === 'NOT_FOUND'
+        NEW_PATHS.some((one) => path.startsWith(one)) && outcome.kind === 'error' && outcome.error.code === 'NOT_FOUND'
       if (outcome.kind === 'error' && isUndecided(outcome.error)) {
         throw new PassingFailure(outcome.error.message, true)
       }
@@ -421,15 +390,11 @@ function parsed(text: string): unknown {
 }
 
 function stranger(address: Address): Failure {
-  return new Failure(
-    `${hostPort(address)} is not a Chronik HTTP API; give a node's HTTP address with --http host:port`,
-  )
+  return new Failure(`${hostPort(address)} is not a Chronik HTTP API; give a node's HTTP address with --http host:port`)
 }
 
 function nobodyDid(errors: ReadonlyMap<string, Error | ErrorBody>): string {
-  const nothingThere = [...errors.values()].every(
-    (error) => error instanceof NetError && error.code === 'ECONNREFUSED',
-  )
+  const nothingThere = [...errors.values()].every((error) => error instanceof NetError && error.code === 'ECONNREFUSED')
   if (!nothingThere) {
     return [...errors].map(([address, { message }]) => `${address}: ${message}`).join('; ')
   }

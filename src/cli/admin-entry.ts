@@ -6,11 +6,7 @@ import { Failure, usage } from '../base/failure.ts'
 import { hostPort, isLoopback } from '../base/hosts.ts'
 import type { PasswordLogin } from '../client/login.ts'
 import type { HttpCall } from '../env/node/http-client.ts'
-import {
-  COMMAND_CONFIG_ENVIRONMENT,
-  HTTP_ENVIRONMENT,
-  TOKEN_ENVIRONMENT,
-} from './access-variables.ts'
+import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
 import type { AdminAccess, AdminWorld } from './admin-client.ts'
 import { commandConfigOf } from './cluster-access.ts'
 import { truststoreHint } from './cluster-errors.ts'
@@ -73,10 +69,7 @@ export interface Entry extends Pick<HttpCall, 'tls' | 'headers'> {
 export async function entryOf(
   world: AdminWorld,
   access: AdminAccess,
-  {
-    scheme,
-    config,
-  }: Pick<HttpAddresses, 'scheme'> & { readonly config: CommandConfig | undefined },
+  { scheme, config }: Pick<HttpAddresses, 'scheme'> & { readonly config: CommandConfig | undefined },
 ): Promise<Entry> {
   const { tls: trust, login: sasl } = config?.connection ?? {}
   // An OAuth token is meant for the Kafka listener.

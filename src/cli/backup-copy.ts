@@ -27,10 +27,7 @@ export class DamagedCopy extends Error {
 export function withCopy(command: Command): Command {
   return command
     .option('--at <time>', 'use the backup as it was at this time (default: its latest state)')
-    .option(
-      '--copy <id>',
-      'use this copy from "chronik backup list" (default: the newest complete one)',
-    )
+    .option('--copy <id>', 'use this copy from "chronik backup list" (default: the newest complete one)')
 }
 
 export const secondsText = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
@@ -50,9 +47,7 @@ export async function withOpenCopy(
     if (backup === undefined) {
       const which = copy === undefined ? '' : ` with the copy ${copy}`
       const then = atMs === undefined ? '' : ` as of ${formatLocalTime(atMs)}`
-      throw new Failure(
-        `there is no complete backup ${name}${which}${then} (see ${suggestedBackupList(given)})`,
-      )
+      throw new Failure(`there is no complete backup ${name}${which}${then} (see ${suggestedBackupList(given)})`)
     }
     await action(backup)
   } catch (error) {
@@ -65,9 +60,7 @@ export async function withOpenCopy(
     ]
     if (error instanceof MissingChunk) advice.push(...(await adviceBefore(error, store, given)))
     else if (older === undefined) {
-      advice.push(
-        'Restoring single topics (--topic) or an earlier time (--at) may avoid the damage.',
-      )
+      advice.push('Restoring single topics (--topic) or an earlier time (--at) may avoid the damage.')
     }
     throw new Failure([error.message, ...advice].join('\n'), { cause: error })
   }
@@ -84,9 +77,7 @@ async function adviceBefore(
   try {
     const before = await OpenBackup.open(store, { backup: name, atMs, copy })
     if (before === undefined) return []
-    return [
-      `With --at "${formatLocalTime(atMs)}", the backup has everything up to ${secondsText(before.upToMs)}.`,
-    ]
+    return [`With --at "${formatLocalTime(atMs)}", the backup has everything up to ${secondsText(before.upToMs)}.`]
   } catch (error) {
     if (!isBackupDamage(error)) throw error
     return []
@@ -96,11 +87,7 @@ async function adviceBefore(
 /** The newest complete one whose index can be read. */
 async function olderCopy(
   store: ObjectStore,
-  which: {
-    readonly name: string
-    readonly atMs: number | undefined
-    readonly before: string | undefined
-  },
+  which: { readonly name: string; readonly atMs: number | undefined; readonly before: string | undefined },
 ): Promise<OpenBackup | undefined> {
   const { name: backup, atMs, before } = which
   for (const copy of (await listBases(store, backup)).map(idOfBase).toReversed()) {

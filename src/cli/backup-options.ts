@@ -19,11 +19,7 @@ export interface BackupNamed extends GivenStore {
 }
 
 export function withBackupName(command: Command): Command {
-  return command.option(
-    '--name <name>',
-    'name of the backup; each cluster needs its own',
-    'cluster',
-  )
+  return command.option('--name <name>', 'name of the backup; each cluster needs its own', 'cluster')
 }
 
 export function withName(command: Command): Command {
@@ -34,12 +30,7 @@ export function withName(command: Command): Command {
 }
 
 export function realBackupWorld(): BackupWorld {
-  return {
-    ...realDataWorld(),
-    workingDirectory: process.cwd(),
-    callHttp,
-    storeEnv: nodeEnv(),
-  }
+  return { ...realDataWorld(), workingDirectory: process.cwd(), callHttp, storeEnv: nodeEnv() }
 }
 
 export async function sealerOf(

@@ -1,11 +1,7 @@
 // The store that holds backups: the one of the nodes, by the same settings, or another one.
 
 import type { Command } from 'commander'
-import {
-  objectStoreConfigs,
-  objectStoreProblem,
-  parseObjectStore,
-} from '../base/config/object-store-configs.ts'
+import { objectStoreConfigs, objectStoreProblem, parseObjectStore } from '../base/config/object-store-configs.ts'
 import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { Failure, usage } from '../base/failure.ts'
 import type { Env } from '../env/env.ts'
@@ -34,19 +30,12 @@ export interface StoreWorld {
 
 export function withStore(command: Command): Command {
   return command
-    .option(
-      '--store <address>',
-      `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`,
-    )
+    .option('--store <address>', `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`)
     .option(
       '--config <file>',
       `a node's config file, from which only the object store configs are read ($${CONFIG_ENVIRONMENT})`,
     )
-    .option(
-      '--set <name=value>',
-      'an object store config, such as chronik.s3.region; repeatable',
-      collect,
-    )
+    .option('--set <name=value>', 'an object store config, such as chronik.s3.region; repeatable', collect)
 }
 
 /** Gives the action the store, and closes it. What goes wrong with it becomes a Failure. */
@@ -59,9 +48,7 @@ export async function withOpenStore<T>(
   try {
     const store = await openObjectStore(await configsOf(world, given), world.storeEnv, probePrefix)
     if (store === undefined) {
-      throw usage(
-        'specify the location of the backup with --store s3://bucket/prefix or --store /directory',
-      )
+      throw usage('specify the location of the backup with --store s3://bucket/prefix or --store /directory')
     }
     return await action(store)
   } catch (error) {
@@ -77,8 +64,7 @@ async function configsOf(world: StoreWorld, given: GivenStore) {
   const isDirectory = address !== undefined && parseObjectStore(address)?.kind === 'directory'
   const environment = isDirectory ? {} : world.environment
   const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_ENVIRONMENT])
-  const file =
-    path === undefined ? undefined : await readConfigFile(absolutePath(path, world), storeEnv.disk)
+  const file = path === undefined ? undefined : await readConfigFile(absolutePath(path, world), storeEnv.disk)
   const own = address === undefined ? [] : [`${STORE}=${address}`]
   const gathered = gather({ flags: {}, sets: [...(given.set ?? []), ...own], environment, file })
   const texts = new Map(

@@ -59,24 +59,17 @@ export function banner(facts: BannerFacts): string {
     ...rows.map(([label, value]) => `  ${(label ?? '').padEnd(9)}${value}`),
   ]
   if (!facts.hints) return head.join('\n')
-  const plain = facts.listeners.find(
-    ({ securityProtocol: one = 'PLAINTEXT' }) => one === 'PLAINTEXT',
-  )
+  const plain = facts.listeners.find(({ securityProtocol: one = 'PLAINTEXT' }) => one === 'PLAINTEXT')
   const bootstrap = plain?.advertised
   if (bootstrap === undefined) {
-    return [
-      ...head,
-      '',
-      'Clients need TLS or SASL settings to connect; see docs/security.md.',
-    ].join('\n')
+    return [...head, '', 'Clients need TLS or SASL settings to connect; see docs/security.md.'].join('\n')
   }
   return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
 }
 
 function httpRows({ http, registryAddress, httpsOnly }: BannerFacts): string[][] {
   if (http === undefined) return []
-  const urlOf = (address: Address): string =>
-    `${httpsOnly === true ? 'https' : 'http'}://${hostPort(address)}`
+  const urlOf = (address: Address): string => `${httpsOnly === true ? 'https' : 'http'}://${hostPort(address)}`
   const ownPort = registryAddress === undefined ? '' : ` or ${urlOf(registryAddress)}`
   return [
     ['Console', urlOf(http)],

@@ -44,11 +44,7 @@ export const withoutSecret = (name: string): string =>
   name.replace(/(password|secret|auth\.token|user\.info).+/s, '$1…')
 
 /** Fails (exit code 2) with what is wrong in the file at `path`. */
-export async function tlsFrom(
-  path: string,
-  given: SettingText,
-  read: FileReader,
-): Promise<ConnectTls> {
+export async function tlsFrom(path: string, given: SettingText, read: FileReader): Promise<ConnectTls> {
   const text = await withSeparateFiles(given, read)
   const files = new Map<string, Uint8Array>()
   for (const file of storeFiles(text)) files.set(file, await read(file))

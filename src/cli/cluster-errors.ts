@@ -62,8 +62,7 @@ function requestText({ fault, message }: RequestError, attempt: Attempt): string
     if (isConnected || !/closed|ECONNRESET/.test(message)) return message
     return `${message} (if the listener uses TLS, use ${flags.config} FILE with security.protocol=SSL)`
   }
-  if (/certificate|self.signed|issuer/i.test(message))
-    return `${message}${truststoreHint(flags.config)}`
+  if (/certificate|self.signed|issuer/i.test(message)) return `${message}${truststoreHint(flags.config)}`
   return /wrong version|disconnected before|packet length/i.test(message)
     ? `${message} (does that listener use TLS?)`
     : message

@@ -12,8 +12,7 @@ export async function clusterOptions(
   world: SecretWorld,
   isSecured: boolean,
 ): Promise<ClusterOptions> {
-  const secret =
-    secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET, world) }
+  const secret = secretFile === undefined ? {} : { secret: await readSecret(secretFile, CLUSTER_SECRET, world) }
   const lost = lostDirectory === undefined ? {} : { lostDirectory }
   const cluster = { ...addresses, ...secret, ...lost }
   const problem = clusterProblem(nodeId, cluster)

@@ -18,11 +18,9 @@ export function clusterText(status: ClusterStatus): string {
     ['seen by', `node ${status.nodeId}`],
     ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
   ]
-  return [
-    ...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`),
-    '',
-    nodeTable(status.nodes),
-  ].join('\n')
+  return [...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`), '', nodeTable(status.nodes)].join(
+    '\n',
+  )
 }
 
 function totalsText(totals: ClusterStatus['partitions']): string {
@@ -32,8 +30,7 @@ function totalsText(totals: ClusterStatus['partitions']): string {
     [totals.offline, 'offline'],
   ] as const
   const some = troubles.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`)
-  const state =
-    totals.total === 0 ? '' : some.length === 0 ? ', all in sync' : `: ${some.join(', ')}`
+  const state = totals.total === 0 ? '' : some.length === 0 ? ', all in sync' : `: ${some.join(', ')}`
   return `${totals.total} in ${plural(totals.topics, 'topic')}${state}`
 }
 
@@ -120,16 +117,7 @@ function nodeRow(node: NodeStatus): Cell[] {
   ]
 }
 
-const PARTITION_HEAD = [
-  'topic',
-  'partition',
-  'leader',
-  'epoch',
-  'replicas',
-  'in sync',
-  'high watermark',
-  'end',
-]
+const PARTITION_HEAD = ['topic', 'partition', 'leader', 'epoch', 'replicas', 'in sync', 'high watermark', 'end']
 
 export function partitionsText(rows: readonly PartitionRow[]): string {
   return textTable(

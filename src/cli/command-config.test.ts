@@ -61,14 +61,9 @@ test('a command gets in with what the file says, and without it hears what is mi
 
 test('what is wrong in the file says what to do', async () => {
   const read = (text: string) =>
-    readCommandConfig('client', (path) =>
-      Promise.resolve(Buffer.from(path === 'client' ? text : 'nothing')),
-    )
+    readCommandConfig('client', (path) => Promise.resolve(Buffer.from(path === 'client' ? text : 'nothing')))
   for (const [text, message] of [
-    [
-      'security.protocol=TLS',
-      /client: security\.protocol=TLS is not valid; give one of PLAINTEXT, SSL/,
-    ],
+    ['security.protocol=TLS', /client: security\.protocol=TLS is not valid; give one of PLAINTEXT, SSL/],
     ['ssl.truststore.loaction=x', /did you mean ssl\.truststore\.location\?/],
     ['security.protocol=SSL\nssl.truststore.location=x', /client: x: it contains no certificate/],
     ['enable.ssl.certificate.verification=false', /does not support it/],

@@ -11,13 +11,7 @@ import {
   securityProtocolOf,
 } from '../security/security-protocol.ts'
 import type { SettingText } from '../security/store-settings.ts'
-import {
-  type FileReader,
-  JAVA_TLS_PROPERTIES,
-  STORE_PROPERTIES,
-  tlsFrom,
-  withoutSecret,
-} from './client-tls.ts'
+import { type FileReader, JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from './client-tls.ts'
 import { wholeTextOf } from './text-encoding.ts'
 import { usage } from '../base/failure.ts'
 import { loginIn, OAUTH_PROPERTIES } from './login-config.ts'
@@ -123,9 +117,7 @@ function checkName(path: string, name: string): void {
 function protocolIn(path: string, text: string): SecurityProtocol {
   const protocol = text === '' ? 'PLAINTEXT' : securityProtocolOf(text)
   if (protocol === undefined) {
-    throw usage(
-      `${path}: security.protocol=${text} is not valid; give one of ${SECURITY_PROTOCOLS.join(', ')}`,
-    )
+    throw usage(`${path}: security.protocol=${text} is not valid; give one of ${SECURITY_PROTOCOLS.join(', ')}`)
   }
   return protocol
 }
@@ -140,7 +132,5 @@ async function saslLogin(path: string, text: SettingText, read: FileReader): Pro
 function checksNames(path: string, algorithm = 'https'): boolean {
   if (algorithm === '' || algorithm === 'none') return false
   if (algorithm.toLowerCase() === 'https') return true
-  throw usage(
-    `${path}: ssl.endpoint.identification.algorithm must be https or none, not ${algorithm}`,
-  )
+  throw usage(`${path}: ssl.endpoint.identification.algorithm must be https or none, not ${algorithm}`)
 }

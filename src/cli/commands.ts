@@ -12,64 +12,28 @@ export interface CommandEntry {
 
 export const commands: readonly CommandEntry[] = [
   { name: 'start', summary: 'run a node', load: () => import('./commands/start.ts') },
-  {
-    name: 'dev',
-    summary: 'run a local development cluster',
-    load: () => import('./commands/dev.ts'),
-  },
+  { name: 'dev', summary: 'run a local development cluster', load: () => import('./commands/dev.ts') },
   { name: 'topic', summary: 'manage topics', load: () => import('./commands/topic.ts') },
-  {
-    name: 'group',
-    summary: 'manage consumer groups and share groups',
-    load: () => import('./commands/group.ts'),
-  },
+  { name: 'group', summary: 'manage consumer groups and share groups', load: () => import('./commands/group.ts') },
   {
     name: 'transaction',
     summary: 'list, describe and abort transactions',
     load: () => import('./commands/transaction.ts'),
   },
-  {
-    name: 'schema',
-    summary: 'manage the schemas of the schema registry',
-    load: () => import('./commands/schema.ts'),
-  },
+  { name: 'schema', summary: 'manage the schemas of the schema registry', load: () => import('./commands/schema.ts') },
   { name: 'acl', summary: 'manage ACLs', load: () => import('./commands/acl.ts') },
   { name: 'user', summary: 'manage SASL users', load: () => import('./commands/user.ts') },
-  {
-    name: 'quota',
-    summary: 'manage client quotas',
-    load: () => import('./commands/quota.ts'),
-  },
-  {
-    name: 'produce',
-    summary: 'send records to a topic',
-    load: () => import('./commands/produce.ts'),
-  },
-  {
-    name: 'consume',
-    summary: 'print the records of a topic',
-    load: () => import('./commands/consume.ts'),
-  },
+  { name: 'quota', summary: 'manage client quotas', load: () => import('./commands/quota.ts') },
+  { name: 'produce', summary: 'send records to a topic', load: () => import('./commands/produce.ts') },
+  { name: 'consume', summary: 'print the records of a topic', load: () => import('./commands/consume.ts') },
   {
     name: 'cluster',
     summary: 'show status, balance, drain and remove nodes, finalize upgrades',
     load: () => import('./commands/cluster.ts'),
   },
-  {
-    name: 'tier',
-    summary: 'check or claim the bucket of tiered storage',
-    load: () => import('./commands/tier.ts'),
-  },
-  {
-    name: 'backup',
-    summary: 'back up a cluster to an object store',
-    load: () => import('./commands/backup.ts'),
-  },
-  {
-    name: 'restore',
-    summary: 'restore a cluster from a backup',
-    load: () => import('./commands/restore.ts'),
-  },
+  { name: 'tier', summary: 'check or claim the bucket of tiered storage', load: () => import('./commands/tier.ts') },
+  { name: 'backup', summary: 'back up a cluster to an object store', load: () => import('./commands/backup.ts') },
+  { name: 'restore', summary: 'restore a cluster from a backup', load: () => import('./commands/restore.ts') },
   {
     name: 'link',
     summary: 'copy a Kafka or Chronik cluster with all offsets',
@@ -80,11 +44,7 @@ export const commands: readonly CommandEntry[] = [
     summary: 'create TLS certificates for nodes and clients',
     load: () => import('./commands/secure.ts'),
   },
-  {
-    name: 'profile',
-    summary: 'list named clusters',
-    load: () => import('./commands/profile.ts'),
-  },
+  { name: 'profile', summary: 'list named clusters', load: () => import('./commands/profile.ts') },
   {
     name: 'completion',
     summary: 'print shell completion for bash, zsh or fish',
@@ -98,14 +58,6 @@ export const commands: readonly CommandEntry[] = [
     summary: 'inject faults and verify that nothing is lost',
     load: () => import('./commands/chaos.ts'),
   },
-  {
-    name: 'bench',
-    summary: 'measure throughput and latency',
-    load: () => import('./commands/bench.ts'),
-  },
-  {
-    name: 'dump',
-    summary: "print the contents of a node's data files",
-    load: () => import('./commands/dump.ts'),
-  },
+  { name: 'bench', summary: 'measure throughput and latency', load: () => import('./commands/bench.ts') },
+  { name: 'dump', summary: "print the contents of a node's data files", load: () => import('./commands/dump.ts') },
 ]

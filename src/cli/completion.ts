@@ -5,10 +5,7 @@ import type { Command, Option } from 'commander'
 import type { CommandEntry } from './commands.ts'
 
 /** Names that the cluster knows, or the user's profiles; nothing where it does not answer soon. */
-export type NamesOf = (
-  kind: 'topic' | 'group' | 'profile',
-  words: readonly string[],
-) => Promise<readonly string[]>
+export type NamesOf = (kind: 'topic' | 'group' | 'profile', words: readonly string[]) => Promise<readonly string[]>
 
 /**
  * `words` are those behind the program's name, the last of which is being typed and may be empty. Nothing comes back where a shell's
@@ -43,17 +40,14 @@ async function candidatesFor(
     return open.argChoices ?? []
   }
   if (typed.startsWith('-')) {
-    return command.options.flatMap(({ long, hidden }) =>
-      typeof long === 'string' && !hidden ? [long] : [],
-    )
+    return command.options.flatMap(({ long, hidden }) => (typeof long === 'string' && !hidden ? [long] : []))
   }
   if (command.commands.length > 0) return command.commands.map((child) => child.name())
   const places = command.registeredArguments
   const place = places[given] ?? places.findLast(({ variadic }) => variadic)
   const isNew = command.name() === 'create'
   if (place === undefined || isNew) return []
-  if (/^topics?$/.test(place.name()) || command.parent?.name() === 'topic')
-    return namesOf('topic', before)
+  if (/^topics?$/.test(place.name()) || command.parent?.name() === 'topic') return namesOf('topic', before)
   return place.name() === 'group' ? namesOf('group', before) : (place.argChoices ?? [])
 }
 

@@ -16,9 +16,7 @@ export async function confirm(
 ): Promise<void> {
   if (world.ask === undefined) {
     const line = suggestedAgain(world, command, '--yes')
-    throw usage(
-      `${nothing}: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`,
-    )
+    throw usage(`${nothing}: there is no terminal to ask for confirmation. To confirm, run:\n  ${line}`)
   }
   if (await world.ask(`${question} This can't be undone. [y/N] `)) return
   throw new Failure(nothing)

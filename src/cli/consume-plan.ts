@@ -98,13 +98,8 @@ export function planOf(topics: readonly string[], given: ConsumeOptions, world: 
     untilEnd: given.untilEnd === true,
     group,
     share: shareOf(given, world),
-    isolation:
-      given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
-    formats: new ConsumeFormats(
-      world,
-      { key: given.keyFormat, value: given.valueFormat },
-      hintedParts(given),
-    ),
+    isolation: given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
+    formats: new ConsumeFormats(world, { key: given.keyFormat, value: given.valueFormat }, hintedParts(given)),
     where: new WhereFilter(given),
     print: printerOf(given),
     quiet: given.quiet === true,
@@ -133,17 +128,12 @@ function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined
     throw usage('--partition cannot be used with --share, because the group assigns the partitions')
   }
   if ((given.where ?? given.whereKey) !== undefined) {
-    throw usage(
-      '--where and --where-key cannot be used with --share, because skipped records would leave the queue',
-    )
+    throw usage('--where and --where-key cannot be used with --share, because skipped records would leave the queue')
   }
-  const alter = (config: string): string =>
-    suggested(world, given, `group alter --config ${config}`, groupId)
+  const alter = (config: string): string => suggested(world, given, `group alter --config ${config}`, groupId)
   if (given.from !== undefined || given.fromBeginning === true) {
     const earliest = alter('share.auto.offset.reset=earliest')
-    throw usage(
-      `where a share group starts is a config of the group; omit --from, and run ${earliest}`,
-    )
+    throw usage(`where a share group starts is a config of the group; omit --from, and run ${earliest}`)
   }
   if (given.uncommitted === true || given.isolationLevel !== undefined) {
     const level = alter(`share.isolation.level=${given.isolationLevel ?? 'read_uncommitted'}`)
@@ -152,11 +142,8 @@ function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined
   if (exec === undefined) return { groupId, command: undefined }
   const [program = '', ...args] = exec
   if (program === '') throw usage('--exec needs a program')
-  const isFormatted =
-    (given.json ?? given.printKeys ?? given.keySeparator ?? given.format) !== undefined
-  const input = isFormatted
-    ? printerOf(given)
-    : ({ value }: ConsumedRecord) => value ?? new Uint8Array(0)
+  const isFormatted = (given.json ?? given.printKeys ?? given.keySeparator ?? given.format) !== undefined
+  const input = isFormatted ? printerOf(given) : ({ value }: ConsumedRecord) => value ?? new Uint8Array(0)
   return { groupId, command: { program, args, input } }
 }
 
@@ -167,8 +154,7 @@ function printerOf(given: ConsumeOptions): Plan['print'] {
     throw usage('--json already prints keys; omit --print-keys and --key-separator')
   }
   if (format !== undefined) {
-    if (json || withKeys)
-      throw usage('--format cannot be used with --json, --print-keys or --key-separator')
+    if (json || withKeys) throw usage('--format cannot be used with --json, --print-keys or --key-separator')
     const template = parseTemplate(format)
     return (record) => render(template, record)
   }
@@ -186,17 +172,12 @@ export function placeOf(text: string, option: string, world: DataWorld): Place {
   if (/^-\d+$/.test(text)) return { last: wholeNumber(text.slice(1), option) }
   const date = text.replace(/^timestamp:/, '')
   // Without a digit, it was hardly meant to be a date.
-  if (date !== text || /\d|day|^(now|tomorrow)\b/i.test(text))
-    return { timestampMs: timeMs(date, option, world) }
+  if (date !== text || /\d|day|^(now|tomorrow)\b/i.test(text)) return { timestampMs: timeMs(date, option, world) }
   throw usage(`${option}: expected beginning, end, an offset or a date, but got ${text}`)
 }
 
 /** `listCommand` is suggested if no topic matches. */
-export async function partitionsOf(
-  cluster: Cluster,
-  plan: Plan,
-  listCommand: string,
-): Promise<TopicPartition[]> {
+export async function partitionsOf(cluster: Cluster, plan: Plan, listCommand: string): Promise<TopicPartition[]> {
   const topics = plan.regex
     ? await matching(cluster, plan.topics, listCommand)
     : await describeTopics(cluster, plan.topics)
@@ -212,18 +193,11 @@ export async function partitionsOf(
 }
 
 /** Those that there are now. Internal ones have to be meant: their names begin with `__`. */
-async function matching(
-  cluster: Cluster,
-  patterns: readonly string[],
-  listCommand: string,
-): Promise<TopicInfo[]> {
+async function matching(cluster: Cluster, patterns: readonly string[], listCommand: string): Promise<TopicInfo[]> {
   const tests = patterns.map((text) => ({ text, pattern: patternOf(text) }))
   const all = await listTopics(cluster)
   const found = all.filter(({ name }) =>
-    tests.some(
-      ({ text, pattern }) =>
-        pattern.test(name) && (!name.startsWith('__') || text.startsWith('__')),
-    ),
+    tests.some(({ text, pattern }) => pattern.test(name) && (!name.startsWith('__') || text.startsWith('__'))),
   )
   if (found.length > 0) return found
   throw new Failure(
@@ -247,8 +221,7 @@ export async function startsOf(
   from: Place,
   isolation?: Isolation,
 ): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
-  if (typeof from !== 'object' || !('last' in from))
-    return partitions.map((at) => ({ ...at, from }))
+  if (typeof from !== 'object' || !('last' in from)) return partitions.map((at) => ({ ...at, from }))
   const offsets =
     isolation === 'read_uncommitted'
       ? await offsetsOfLastUncommitted(cluster, partitions, from.last)

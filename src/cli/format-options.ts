@@ -14,5 +14,4 @@ export function formatOption(part: 'key' | 'value'): Option {
 }
 
 /** A shell passes `'\t'` on as two characters. */
-export const separatorOf = (text: string | undefined): string | undefined =>
-  text === '\\t' ? '\t' : text
+export const separatorOf = (text: string | undefined): string | undefined => (text === '\\t' ? '\t' : text)

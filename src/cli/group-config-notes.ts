@@ -49,11 +49,7 @@ async function groupNotes(change: GroupConfigChange): Promise<string[]> {
   ]
 }
 
-async function deadLetterNotes({
-  cluster,
-  configs,
-  suggest,
-}: GroupConfigChange): Promise<string[]> {
+async function deadLetterNotes({ cluster, configs, suggest }: GroupConfigChange): Promise<string[]> {
   const name = configs.get('errors.deadletterqueue.topic.name') ?? ''
   if (name === '') return []
   const warning = (problem: string, command: string): string[] => [

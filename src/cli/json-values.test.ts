@@ -7,9 +7,7 @@ import { type JsonText, JsonValues } from './json-values.ts'
 
 function cut(text: string): JsonText[] {
   const values = new JsonValues()
-  const found = text
-    .split('\n')
-    .flatMap((line, i) => (line.trim() === '' ? [] : values.take(line.trim(), i + 1)))
+  const found = text.split('\n').flatMap((line, i) => (line.trim() === '' ? [] : values.take(line.trim(), i + 1)))
   values.end()
   return found
 }
@@ -54,10 +52,7 @@ test('each object knows its line, and what is broken comes out where it is', () 
     { line: 1, text: '}' },
   ])
   assert.throws(() => cut('[{"a":1},\n{"b":1},'), /the JSON array is never closed/)
-  assert.throws(
-    () => cut('\n{"a":\n{"b":1}'),
-    /line 2: the JSON value that begins here is never closed/,
-  )
+  assert.throws(() => cut('\n{"a":\n{"b":1}'), /line 2: the JSON value that begins here is never closed/)
 })
 
 test('long strings are no trouble', () => {

@@ -35,10 +35,8 @@ export class JsonValues {
 
   /** Fails where something is still open. */
   end(): void {
-    if (this.#depth > 0)
-      throw new Failure(`line ${this.#line}: the JSON value that begins here is never closed`)
-    if (this.#inList)
-      throw new Failure('the JSON array is never closed; the input may be truncated')
+    if (this.#depth > 0) throw new Failure(`line ${this.#line}: the JSON value that begins here is never closed`)
+    if (this.#inList) throw new Failure('the JSON array is never closed; the input may be truncated')
   }
 
   #cut(text: string, line: number): JsonText[] {
@@ -86,9 +84,7 @@ export class JsonValues {
     this.#parts.push(text)
     this.#length += text.length
     if (this.#length > LENGTH_MAX) {
-      throw new Failure(
-        `line ${this.#line}: the JSON value that begins here is not closed within 64 MB`,
-      )
+      throw new Failure(`line ${this.#line}: the JSON value that begins here is not closed within 64 MB`)
     }
   }
 }

@@ -54,8 +54,7 @@ export function fromKafka(properties: readonly Property[], name: string): KafkaF
 }
 
 /** An empty value that does not stand for the default: it overrides the node's value for a listener, or enables no mechanism. */
-const meansNone = (key: string): boolean =>
-  key === 'sasl.enabled.mechanisms' || listenerConfigName(key) !== undefined
+const meansNone = (key: string): boolean => key === 'sasl.enabled.mechanisms' || listenerConfigName(key) !== undefined
 
 /** Settings of both whose numbers can't be carried over. */
 const otherMeaning: Readonly<Record<string, string>> = {

@@ -11,8 +11,7 @@ const PREFIXES = [
   ...['log.remote.copy.lag.', 'max.decompressed.message.bytes'],
 ]
 
-const BUILT_IN_ASSIGNOR =
-  /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range|Simple)Assignor$/
+const BUILT_IN_ASSIGNOR = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(Uniform|Range|Simple)Assignor$/
 
 export function isLenient(key: string): boolean {
   return PREFIXES.some((prefix) => key.startsWith(prefix))
@@ -35,9 +34,7 @@ export function settleLenient(content: Map<string, string>): Map<string, string>
   }
   // The defaults agree with each other, so each problem names a setting of the file.
   for (;;) {
-    const problem = groupDefaultsProblem((name) =>
-      Number(content.get(name) ?? groupDefaultConfigs[name].default),
-    )
+    const problem = groupDefaultsProblem((name) => Number(content.get(name) ?? groupDefaultConfigs[name].default))
     const key = problem?.split(' ').find((word) => content.has(word))
     if (problem === undefined || key === undefined) return skipped
     skip(key, problem)

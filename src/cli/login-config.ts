@@ -8,21 +8,14 @@ import { usage } from '../base/failure.ts'
 export const OAUTH_PROPERTIES = {
   url: ['sasl.oauthbearer.token.endpoint.url'],
   clientId: ['sasl.oauthbearer.client.credentials.client.id', 'sasl.oauthbearer.client.id'],
-  clientSecret: [
-    'sasl.oauthbearer.client.credentials.client.secret',
-    'sasl.oauthbearer.client.secret',
-  ],
+  clientSecret: ['sasl.oauthbearer.client.credentials.client.secret', 'sasl.oauthbearer.client.secret'],
   scope: ['sasl.oauthbearer.scope'],
   extensions: ['sasl.oauthbearer.extensions'],
   urlEncode: ['sasl.oauthbearer.header.urlencode'],
   authorities: ['https.ca.location'],
   classes: ['sasl.login.callback.handler.class', 'sasl.oauthbearer.jwt.retriever.class'],
   /** The URL implies the method, and this client does not look into a token. */
-  implied: [
-    'sasl.oauthbearer.method',
-    'sasl.oauthbearer.scope.claim.name',
-    'sasl.oauthbearer.sub.claim.name',
-  ],
+  implied: ['sasl.oauthbearer.method', 'sasl.oauthbearer.scope.claim.name', 'sasl.oauthbearer.sub.claim.name'],
 } as const
 export type OAuthSetting = keyof typeof OAUTH_PROPERTIES
 
@@ -44,9 +37,7 @@ export function loginIn(path: string, text: (name: string) => string): PasswordL
   const password = jaas.get('password') ?? text('sasl.password')
   const isToken = jaas.get('tokenauth')?.toLowerCase() === 'true' ? { isToken: true } : {}
   if (user !== '' && password !== '') return { mechanism, user, password, ...isToken }
-  throw usage(
-    `${path}: no SASL credentials; give sasl.username and sasl.password, or both in sasl.jaas.config`,
-  )
+  throw usage(`${path}: no SASL credentials; give sasl.username and sasl.password, or both in sasl.jaas.config`)
 }
 
 export function jaasOptions(path: string, config: string): ReadonlyMap<string, string> {

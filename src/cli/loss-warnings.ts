@@ -13,10 +13,7 @@ const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
     'transactions that the coordinator has forgotten are aborted wherever they are still open, even if their commit was acknowledged, ' +
       'and producers that were fenced may be accepted again',
   ],
-  [
-    '__consumer_offsets',
-    'groups may go back to older committed offsets, or lose them and follow auto.offset.reset',
-  ],
+  ['__consumer_offsets', 'groups may go back to older committed offsets, or lose them and follow auto.offset.reset'],
   [
     '__share_group_state',
     'share groups may deliver acknowledged records again; a group that has lost a start offset gets no records from that partition ' +
@@ -33,7 +30,5 @@ export function lossWarnings(partitions: readonly PartitionName[]): string[] {
   topics.delete(METADATA_TOPIC)
   if (topics.size === 0) return []
   const internal = [...OF_INTERNAL_TOPICS].filter(([topic]) => topics.has(topic))
-  return [TORN, ...internal.map(([topic, text]) => `${topic}: ${text}`)].map(
-    (text) => `warning: ${text}`,
-  )
+  return [TORN, ...internal.map(([topic, text]) => `${topic}: ${text}`)].map((text) => `warning: ${text}`)
 }

@@ -24,8 +24,7 @@ if (older !== undefined) {
   })
   const { runProgram } = await import('./program.ts')
   process.exitCode = await runProgram(args, undefined, async () => {
-    if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile')))
-      return
+    if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
     const { applyProfile } = await import('./real-profile.ts')
     await applyProfile(args)
   })

@@ -19,11 +19,7 @@ export async function serveMetrics(
   const listening = new NodeHttp().listen(address, (request) =>
     request.path === METRICS_PATH
       ? page(request)
-      : {
-          status: 404,
-          contentType: 'text/plain; charset=utf-8',
-          body: `only ${METRICS_PATH} is served here\n`,
-        },
+      : { status: 404, contentType: 'text/plain; charset=utf-8', body: `only ${METRICS_PATH} is served here\n` },
   )
   return listening.catch((error: unknown) => {
     throw error instanceof NetError ? new Failure(`--metrics: ${error.message}`) : error

@@ -6,13 +6,7 @@ import { grantedTokens, type TokenSource, unsecuredTokens } from '../client/oaut
 import { NodeClock } from '../env/node/node-clock.ts'
 import { NodeOutgoingHttp } from '../env/node/node-outgoing-http.ts'
 import type { SettingText } from '../security/store-settings.ts'
-import {
-  type FileReader,
-  JAVA_TLS_PROPERTIES,
-  STORE_PROPERTIES,
-  tlsFrom,
-  withoutSecret,
-} from './client-tls.ts'
+import { type FileReader, JAVA_TLS_PROPERTIES, STORE_PROPERTIES, tlsFrom, withoutSecret } from './client-tls.ts'
 import { jaasOptions, OAUTH_PROPERTIES, type OAuthSetting } from './login-config.ts'
 import { textOfFile } from './text-encoding.ts'
 
@@ -36,11 +30,7 @@ function isUnsupported([option, value]: readonly [string, string]): boolean {
   const name = option.replace(/^oauth\./, '')
   if (name === 'ssl.endpoint.identification.algorithm') return value.toLowerCase() !== 'https'
   if (name.startsWith('ssl.')) return ![...STORE_PROPERTIES, ...JAVA_TLS_PROPERTIES].includes(name)
-  return (
-    name !== option &&
-    !Object.values(JAAS_NAMES).flat().includes(option) &&
-    !OTHER_STRIMZI_OPTION.test(option)
-  )
+  return name !== option && !Object.values(JAAS_NAMES).flat().includes(option) && !OTHER_STRIMZI_OPTION.test(option)
 }
 
 interface Settings {
@@ -50,17 +40,12 @@ interface Settings {
 }
 
 /** Fails (exit code 2) with what is wrong in the file at `path`. */
-export async function bearerLoginIn(
-  path: string,
-  text: SettingText,
-  read: FileReader,
-): Promise<OAuthLogin> {
+export async function bearerLoginIn(path: string, text: SettingText, read: FileReader): Promise<OAuthLogin> {
   const jaas = jaasOptions(path, text('sasl.jaas.config'))
   const setting = (name: OAuthSetting): string =>
-    [
-      ...OAUTH_PROPERTIES[name].map(text),
-      ...(JAAS_NAMES[name] ?? []).map((option) => jaas.get(option) ?? ''),
-    ].find((value) => value !== '') ?? ''
+    [...OAUTH_PROPERTIES[name].map(text), ...(JAAS_NAMES[name] ?? []).map((option) => jaas.get(option) ?? '')].find(
+      (value) => value !== '',
+    ) ?? ''
   const custom = OAUTH_PROPERTIES.classes.find((name) => !BUILT_IN_CLASS.test(text(name)))
   if (custom !== undefined) {
     throw usage(
@@ -70,13 +55,11 @@ export async function bearerLoginIn(
   }
   const [unsupported] = [...jaas].find(isUnsupported) ?? []
   if (unsupported !== undefined) {
-    throw usage(
-      `${path}: sasl.jaas.config: this client does not support ${withoutSecret(unsupported)}`,
-    )
+    throw usage(`${path}: sasl.jaas.config: this client does not support ${withoutSecret(unsupported)}`)
   }
   const extensions = [
-    ...withPrefix(jaas, /^(extension_|unsecuredLoginExtension_|oauth\.sasl\.extension\.)/).map(
-      (pair) => pair.join('='),
+    ...withPrefix(jaas, /^(extension_|unsecuredLoginExtension_|oauth\.sasl\.extension\.)/).map((pair) =>
+      pair.join('='),
     ),
     ...setting('extensions')
       .split(/\s*,\s*/)
@@ -85,11 +68,7 @@ export async function bearerLoginIn(
   if (!extensions.every((pair) => /^(?!auth=)[A-Za-z]+=[ -~]+$/.test(pair))) {
     throw usage(`${path}: a SASL extension needs a name of letters and a value of ASCII characters`)
   }
-  return {
-    mechanism: 'OAUTHBEARER',
-    token: await tokenSource({ path, jaas, setting }, read),
-    extensions,
-  }
+  return { mechanism: 'OAUTHBEARER', token: await tokenSource({ path, jaas, setting }, read), extensions }
 }
 
 async function tokenSource(settings: Settings, read: FileReader): Promise<TokenSource> {
@@ -103,34 +82,22 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
     await token()
     return token
   }
-  if (
-    url === null ||
-    !['http:', 'https:'].includes(url.protocol) ||
-    url.username + url.password !== ''
-  ) {
-    throw usage(
-      `${path}: ${OAUTH_PROPERTIES.url[0]} must be an https, http or file URL without credentials`,
-    )
+  if (url === null || !['http:', 'https:'].includes(url.protocol) || url.username + url.password !== '') {
+    throw usage(`${path}: ${OAUTH_PROPERTIES.url[0]} must be an https, http or file URL without credentials`)
   }
   const encoded = setting('urlEncode').toLowerCase() === 'true' ? encodeURIComponent : String
   const [clientId, clientSecret] = [encoded(setting('clientId')), encoded(setting('clientSecret'))]
   if (clientId === '' || clientSecret === '') {
-    throw usage(
-      `${path}: no OAuth client credentials; give clientId and clientSecret in sasl.jaas.config`,
-    )
+    throw usage(`${path}: no OAuth client credentials; give clientId and clientSecret in sasl.jaas.config`)
   }
   const { authorities, identity } = await tlsFrom(
     path,
     (name) =>
-      jaas.get(name) ??
-      jaas.get(`oauth.${name}`) ??
-      (name === 'ssl.truststore.location' ? setting('authorities') : ''),
+      jaas.get(name) ?? jaas.get(`oauth.${name}`) ?? (name === 'ssl.truststore.location' ? setting('authorities') : ''),
     read,
   )
   if (identity !== undefined) {
-    throw usage(
-      `${path}: sasl.jaas.config: a client certificate for the token endpoint is not supported`,
-    )
+    throw usage(`${path}: sasl.jaas.config: a client certificate for the token endpoint is not supported`)
   }
   if (authorities !== undefined && url.protocol === 'http:') {
     throw usage(`${path}: a truststore for the token endpoint needs an https URL`)
@@ -144,10 +111,7 @@ async function tokenSource(settings: Settings, read: FileReader): Promise<TokenS
 function unsecuredSource({ path, jaas }: Settings): TokenSource {
   const claims = [
     ...withPrefix(jaas, /^unsecuredLoginStringClaim_/),
-    ...withPrefix(jaas, /^unsecuredLoginNumberClaim_/).map(([name, value]) => [
-      name,
-      Number(value),
-    ]),
+    ...withPrefix(jaas, /^unsecuredLoginNumberClaim_/).map(([name, value]) => [name, Number(value)]),
     // A list begins with its delimiter.
     ...withPrefix(jaas, /^unsecuredLoginListClaim_/).map(([name, value]) => [
       name,
@@ -161,7 +125,5 @@ function unsecuredSource({ path, jaas }: Settings): TokenSource {
 
 /** The options whose names have the prefix, without it. */
 function withPrefix(jaas: Settings['jaas'], prefix: RegExp): (readonly [string, string])[] {
-  return [...jaas]
-    .filter(([name]) => prefix.test(name))
-    .map(([name, value]) => [name.replace(prefix, ''), value])
+  return [...jaas].filter(([name]) => prefix.test(name)).map(([name, value]) => [name.replace(prefix, ''), value])
 }

@@ -61,9 +61,7 @@ export function parsePeers({ text, place }: Given): ClusterPeer[] {
     .map((part) => {
       const match = /^(\d{1,10})@(.+)$/.exec(part)
       if (match === null) {
-        throw usage(
-          `${place}: "${part}" is not a valid peer; give a comma-separated list of id@host:port`,
-        )
+        throw usage(`${place}: "${part}" is not a valid peer; give a comma-separated list of id@host:port`)
       }
       return { nodeId: Number(match[1]), ...parseAddress(match[2] ?? '', place) }
     })

@@ -81,25 +81,14 @@ describe('server.properties', () => {
       const options = optionsOf(file)
       assert.deepEqual(
         options.listeners,
-        [
-          {
-            name: 'PLAINTEXT',
-            host: '0.0.0.0',
-            port: 9092,
-            advertisedHost: 'localhost',
-            advertisedPort: 9092,
-          },
-        ],
+        [{ name: 'PLAINTEXT', host: '0.0.0.0', port: 9092, advertisedHost: 'localhost', advertisedPort: 9092 }],
         how,
       )
       assert.deepEqual([options.nodeId, options.cluster], [1, undefined])
       assert.equal(options.dataDir, '/data/kraft-combined-logs')
       assert.equal(options.config['log.retention.hours'], '168')
       assert.equal(file.notes.length, 4)
-      assert.match(
-        file.notes[0] ?? '',
-        /^num\.network\.threads, num\.io\.threads, .*: a node uses one event loop/,
-      )
+      assert.match(file.notes[0] ?? '', /^num\.network\.threads, num\.io\.threads, .*: a node uses one event loop/)
     }
   })
 
@@ -140,10 +129,7 @@ num.partitions=4
     const authorizer = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
     const text = `authorizer.class.name=${authorizer}\nsuper.users=User:admin;User:CN=a,O=b`
     const { config } = optionsOf(await read('server.properties', text))
-    assert.deepEqual(config, {
-      'authorizer.class.name': authorizer,
-      'super.users': 'User:admin;User:CN=a,O=b',
-    })
+    assert.deepEqual(config, { 'authorizer.class.name': authorizer, 'super.users': 'User:admin;User:CN=a,O=b' })
   })
 
   test('listeners encrypt as the file says', async () => {
@@ -177,11 +163,7 @@ ssl.protocol=TLSv1.3
   test('what is wrong is told with the place', async () => {
     const name = 'server.properties'
     await refused(name, 'log.retntion.hours=5', /log\.retntion\.hours: .*log\.retention\.hours\?/)
-    await refused(
-      name,
-      'log.retention.hours=7d',
-      /log\.retention\.hours: .* 7d: .*number; write 168/,
-    )
+    await refused(name, 'log.retention.hours=7d', /log\.retention\.hours: .* 7d: .*number; write 168/)
     await refused(name, 'log.dirs=/a,/b', /log\.dirs: .*\/a,\/b.*one data directory/)
     await refused(name, 'a=\\u12', /server\.properties: line 1: \\u needs four/)
     await refused(name, 'controller.quorum.bootstrap.servers=a:1,b:1', /peers=1@a:1,2@b:1/)
@@ -222,26 +204,14 @@ max.connections.per.ip = 10
     const name = 'chronik.toml'
     await refused(name, 'num.partitions = 1\nnum.partitions = 2', /:2:1: num\.partitions is given/)
     await refused(name, 'http = "off"\nhttp.api = x', /:2:14: x is not valid.*http\.api = 'x'/)
-    await refused(
-      name,
-      'broker.rack = “a”',
-      /“a” is not valid.*straight quotes.*broker\.rack = 'a'/,
-    )
+    await refused(name, 'broker.rack = “a”', /“a” is not valid.*straight quotes.*broker\.rack = 'a'/)
     await refused(name, 'log.dirs = "C:\\data"', /log\.dirs = 'C:\\data'/)
     await refused(name, 'node.id = 01', /without a leading zero/)
     await refused(name, 'http = 6092', /6092 is a port .*127\.0\.0\.1:6092/)
     await refused(name, 'http = ""', /http: is empty; give host:port/)
     await refused(name, 'num.io.threads = 8', /num\.io\.threads: .*not supported: .*event loop/)
     await refused(name, 'node.id = 1.5', /chronik\.toml: node\.id: .* 1\.5: .*whole number/)
-    await refused(
-      name,
-      Buffer.from('# für', 'latin1'),
-      /:1: this is not UTF-8 text; save the file as UTF-8/,
-    )
-    await refused(
-      name,
-      '[node]\nid = "x"',
-      /chronik\.toml: node\.id: Invalid value x: .*such as 1$/,
-    )
+    await refused(name, Buffer.from('# für', 'latin1'), /:1: this is not UTF-8 text; save the file as UTF-8/)
+    await refused(name, '[node]\nid = "x"', /chronik\.toml: node\.id: Invalid value x: .*such as 1$/)
   })
 })

@@ -100,22 +100,14 @@ function gatherEnvironment(environment: Sources['environment']): Map<string, Giv
     if (ofKubernetes.test(name)) continue
     const meant = settings.find(({ key }) => environmentName(key) === name)
     if (meant !== undefined) {
-      throw usage(
-        `unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`,
-      )
+      throw usage(`unknown environment variable ${name}: the variable for ${meant.key} is ${meant.environment}`)
     }
-    throw unknown(`environment variable ${name}`, name, [
-      ...settingByEnvironment.keys(),
-      CONFIG_ENVIRONMENT,
-    ])
+    throw unknown(`environment variable ${name}`, name, [...settingByEnvironment.keys(), CONFIG_ENVIRONMENT])
   }
   return found
 }
 
-function gatherFile(file: {
-  readonly name: string
-  readonly content: unknown
-}): Map<string, Given> {
+function gatherFile(file: { readonly name: string; readonly content: unknown }): Map<string, Given> {
   const found = new Map<string, Given>()
   for (const [key, value] of flatten(file.name, file.content)) {
     if (findSetting(key) === undefined) {
@@ -127,11 +119,7 @@ function gatherFile(file: {
 }
 
 /** Nested tables become dotted names: `[log.retention]` with `ms` is `log.retention.ms`. */
-function* flatten(
-  fileName: string,
-  value: unknown,
-  prefix = '',
-): Generator<readonly [key: string, value: unknown]> {
+function* flatten(fileName: string, value: unknown, prefix = ''): Generator<readonly [key: string, value: unknown]> {
   if (typeof value !== 'object' || value === null) throw usage(`${fileName}: not a table`)
   for (const [name, inner] of Object.entries(value)) {
     const key = `${prefix}${name}`
@@ -154,16 +142,13 @@ function validate(key: string, { text, place }: Given): void {
   const parsed = parseConfig(key, definitionOf(key), text)
   if (parsed.ok) return
   // The place says it, but for flags and variables, whose names differ.
-  const named = place.endsWith(key)
-    ? parsed.message.replace(` for configuration ${key}`, '')
-    : parsed.message
+  const named = place.endsWith(key) ? parsed.message.replace(` for configuration ${key}`, '') : parsed.message
   throw usage(`${place}: ${named}`)
 }
 
 function definitionOf(key: string): Setting['definition'] {
   const setting = findSetting(key)
-  if (setting === undefined)
-    throw new Error(`internal error: ${key} was accepted, but is not a known setting`)
+  if (setting === undefined) throw new Error(`internal error: ${key} was accepted, but is not a known setting`)
   return setting.definition
 }
 

@@ -38,13 +38,10 @@ export function parseListeners(
   const bound = parseNamed(listeners)
   const protocols = parseProtocols(protocolMap)
   checkMapped([...bound.keys()], protocols, hasSecuritySettings)
-  const told =
-    advertised === undefined ? new Map<string, Partial<Address>>() : parseNamed(advertised)
+  const told = advertised === undefined ? new Map<string, Partial<Address>>() : parseNamed(advertised)
   for (const name of told.keys()) {
     if (bound.has(name)) continue
-    throw usage(
-      `${advertised?.place}: there is no listener ${name}; the listeners are ${[...bound.keys()].join(', ')}`,
-    )
+    throw usage(`${advertised?.place}: there is no listener ${name}; the listeners are ${[...bound.keys()].join(', ')}`)
   }
   return [...bound].map(([name, { host, port }]) => {
     if (port === undefined) throw usage(`${listeners.place}: listener ${name} has no port`)
@@ -77,9 +74,7 @@ function checkMapped(
 ): void {
   const unmapped = names.find((name) => !protocols.has(name) && !securityProtocolOf(name))
   if (unmapped === undefined) return
-  const soundsSecure = names.some((name) =>
-    /SSL|TLS|SASL|SECUR|SCRAM|OAUTH/.test(name.replace(/(IN|UN)SECUR/, '')),
-  )
+  const soundsSecure = names.some((name) => /SSL|TLS|SASL|SECUR|SCRAM|OAUTH/.test(name.replace(/(IN|UN)SECUR/, '')))
   if (!hasSecuritySettings && protocols.size === 0 && !soundsSecure) return
   throw usage(
     `listener ${unmapped} has no security protocol; add ${unmapped}:PROTOCOL to listener.security.protocol.map, ` +
@@ -102,16 +97,12 @@ function parseProtocols(given: Given | undefined): ReadonlyMap<string, SecurityP
   )
 }
 
-function parseNamed({
-  text,
-  place,
-}: Given): Map<string, { host: string; port: number | undefined }> {
+function parseNamed({ text, place }: Given): Map<string, { host: string; port: number | undefined }> {
   const found = new Map<string, { host: string; port: number | undefined }>()
   for (const part of text.split(',').map((item) => item.trim())) {
     const match = /^(?:([^:/]*):\/\/)?(.*)$/.exec(part)
     const name = (match?.[1] ?? DEFAULT_LISTENER).toUpperCase()
-    if (!/^[A-Z][A-Z0-9_-]*$/.test(name))
-      throw usage(`${place}: "${name}" is not a valid listener name`)
+    if (!/^[A-Z][A-Z0-9_-]*$/.test(name)) throw usage(`${place}: "${name}" is not a valid listener name`)
     if (found.has(name)) {
       throw usage(`${place}: two listeners are named ${name}; give each a name, NAME://host:port`)
     }

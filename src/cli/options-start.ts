@@ -53,11 +53,7 @@ export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firs
   readonly machine?: string
 }
 
-export function chronikOptions({
-  log: _log,
-  shards: _shards,
-  ...options
-}: NodeOptions): ChronikOptions {
+export function chronikOptions({ log: _log, shards: _shards, ...options }: NodeOptions): ChronikOptions {
   const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } = options
   return {
     ...rest,
@@ -85,9 +81,7 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
   const of = (key: string): Given => gathered.get(key) ?? defaultOf(key)
   const portBase = Number(of('port.base').text)
   const based = (key: string, port: number): Given =>
-    gathered.has(key) || portBase === 0
-      ? of(key)
-      : { text: `127.0.0.1:${port}`, place: of('port.base').place }
+    gathered.has(key) || portBase === 0 ? of(key) : { text: `127.0.0.1:${port}`, place: of('port.base').place }
   const http = based('http', portBase + 1)
   const dataDir = of('log.dirs')
   if (dataDir.text === '') throw usage(`${dataDir.place}: the path is empty`)
@@ -119,10 +113,7 @@ export function startOptions(gathered: Gathered, inContainer = false): StartOpti
     ...(gathered.has('shards') ? { shards: parseShards(of('shards')) } : {}),
     rack: of('broker.rack').text === '' ? undefined : of('broker.rack').text,
     config: Object.fromEntries(configs) as Record<string, string>,
-    log: {
-      level: of('logging.level').text as LogLevel,
-      json: of('logging.format').text === 'json',
-    },
+    log: { level: of('logging.level').text as LogLevel, json: of('logging.format').text === 'json' },
   }
 }
 

@@ -9,12 +9,9 @@ import { gather, type Sources } from './options-gather.ts'
 import { startOptions } from './options-start.ts'
 import { settings } from './options.ts'
 
-const given = (some: Partial<Sources>) =>
-  gather({ flags: {}, sets: [], environment: {}, file: undefined, ...some })
+const given = (some: Partial<Sources>) => gather({ flags: {}, sets: [], environment: {}, file: undefined, ...some })
 const start = (some: Partial<Sources>) => startOptions(given(some))
-const toml = (text: string): Partial<Sources> => ({
-  file: { name: 'chronik.toml', content: parse(text) },
-})
+const toml = (text: string): Partial<Sources> => ({ file: { name: 'chronik.toml', content: parse(text) } })
 const listeners = (kafka: string[], advertised: string[] = []) =>
   start({ flags: { '--kafka': kafka, '--advertised-kafka': advertised } }).listeners
 
@@ -82,10 +79,7 @@ auto.create.topics.enable = false
     assert.equal(options.config['auto.create.topics.enable'], 'false')
   })
   test('refuses what it does not know, with the place and the nearest name', () => {
-    refused(
-      () => given(toml('num.partition = 1')),
-      /chronik\.toml: num\.partition.*num\.partitions\?/,
-    )
+    refused(() => given(toml('num.partition = 1')), /chronik\.toml: num\.partition.*num\.partitions\?/)
     refused(() => given(toml('retention.ms = 1')), /did you mean log\.retention\.ms\?/)
     refused(() => given(toml('zzz = 1')), /docs\/configuration\.md/)
     refused(() => given(toml('node.id = 1979-05-27')), /chronik\.toml: node\.id: give it as text/)
@@ -96,10 +90,7 @@ auto.create.topics.enable = false
 describe('the environment', () => {
   test('refuses what it does not know', () => {
     refused(() => given({ environment: { CHRONIK_NODE_IT: '1' } }), /CHRONIK_NODE_ID\?/)
-    refused(
-      () => given({ environment: { CHRONIK_LOG_DIRS: 'x' } }),
-      /the variable for log.dirs is CHRONIK_DATA_DIR/,
-    )
+    refused(() => given({ environment: { CHRONIK_LOG_DIRS: 'x' } }), /the variable for log.dirs is CHRONIK_DATA_DIR/)
   })
   test('leaves what Kubernetes adds for a service named chronik', () => {
     const environment = {
@@ -117,14 +108,8 @@ describe('values', () => {
   test('invalid ones are refused wherever they stand, even below another that wins', () => {
     refused(() => given({ flags: { '--node-id': ['x'] } }), /--node-id: .*whole number, such as 1$/)
     const environment = { CHRONIK_NODE_ID: '-1' }
-    refused(
-      () => given({ environment, flags: { '--node-id': ['1'] } }),
-      /CHRONIK_NODE_ID: .*at least 0/,
-    )
-    refused(
-      () => given({ sets: ['log.cleanup.policy=shrink'] }),
-      /--set log\.cleanup\.policy: .*shrink/,
-    )
+    refused(() => given({ environment, flags: { '--node-id': ['1'] } }), /CHRONIK_NODE_ID: .*at least 0/)
+    refused(() => given({ sets: ['log.cleanup.policy=shrink'] }), /--set log\.cleanup\.policy: .*shrink/)
   })
   test('a setting of one listener alone', () => {
     const environment = { CHRONIK_LISTENER_NAME_MY_LAN_SSL_CLIENT_AUTH: 'required' }
@@ -153,13 +138,7 @@ describe('listeners', () => {
     )
     assert.deepEqual(bound, [
       { name: 'PLAINTEXT', host: '127.0.0.1', port: 1 },
-      {
-        name: 'LAN',
-        host: '0.0.0.0',
-        port: 2,
-        advertisedHost: 'chronik.example',
-        advertisedPort: 29_092,
-      },
+      { name: 'LAN', host: '0.0.0.0', port: 2, advertisedHost: 'chronik.example', advertisedPort: 29_092 },
       { name: 'V6', host: '::1', port: 3, advertisedHost: 'host' },
     ])
   })
@@ -184,10 +163,7 @@ describe('listeners', () => {
     refused(() => listeners(['0.0.0.0:1']), /--advertised-kafka PLAINTEXT:\/\/host:port/)
     refused(() => listeners(['127.0.0.1:1'], ['0.0.0.0:1']), /clients cannot connect/)
     refused(() => listeners(['127.0.0.1:1', '127.0.0.1:2']), /two listeners are named PLAINTEXT/)
-    refused(
-      () => listeners(['127.0.0.1:1'], ['LAN://a:1']),
-      /no listener LAN; the listeners are PLAINTEXT/,
-    )
+    refused(() => listeners(['127.0.0.1:1'], ['LAN://a:1']), /no listener LAN; the listeners are PLAINTEXT/)
     refused(() => listeners([':9092']), /0\.0\.0\.0 for all interfaces/)
     refused(() => listeners(['127.0.0.1']), /no port/)
     refused(() => listeners(['9092']), /9092 is a port without a host; .*127\.0\.0\.1:9092/)
@@ -210,22 +186,13 @@ describe('a cluster', () => {
     const flags = { '--node-id': ['2'], '--peers': [peers], '--rack': ['a'] }
     const options = start({ flags })
     const raft = { host: 'localhost', port: 9193 }
-    assert.deepEqual(options.cluster, {
-      raft,
-      peers: nodes,
-      secretFile: undefined,
-      lostDirectory: undefined,
-    })
+    assert.deepEqual(options.cluster, { raft, peers: nodes, secretFile: undefined, lostDirectory: undefined })
     assert.deepEqual([options.rack, options.config], ['a', {}])
     const wide = start({ flags: { ...flags, '--raft': ['0.0.0.0:9193'] } })
     assert.deepEqual(wide.cluster?.raft, { host: '0.0.0.0', port: 9193 })
   })
   test('from the environment and the file', () => {
-    const environment = {
-      CHRONIK_PEERS: peers,
-      CHRONIK_CLUSTER_SECRET_FILE: 's',
-      CHRONIK_RACK: 'r',
-    }
+    const environment = { CHRONIK_PEERS: peers, CHRONIK_CLUSTER_SECRET_FILE: 's', CHRONIK_RACK: 'r' }
     const options = start({ environment })
     assert.deepEqual(options.cluster?.peers, nodes)
     assert.deepEqual([options.cluster?.secretFile, options.rack], ['s', 'r'])
@@ -244,9 +211,7 @@ broker.rack = "r"
     assert.equal(start(file).rack, 'r')
   })
   test('a joining node has no id, and listens for Raft on its Kafka host by default', () => {
-    const { nodeId, cluster } = start({
-      flags: { '--join': ['a:1, b:2'], '--kafka': ['10.0.0.4:9092'] },
-    })
+    const { nodeId, cluster } = start({ flags: { '--join': ['a:1, b:2'], '--kafka': ['10.0.0.4:9092'] } })
     assert.equal(nodeId, undefined)
     assert.deepEqual(cluster?.raft, { host: '10.0.0.4', port: 9192 })
     assert.deepEqual(cluster.join, [
@@ -258,10 +223,7 @@ broker.rack = "r"
     const flags = (some: Record<string, string>) => () =>
       start({ flags: Object.fromEntries(Object.entries(some).map(([k, v]) => [k, [v]])) })
     refused(flags({ '--join': 'a' }), /--join: a has no port/)
-    refused(
-      flags({ '--cluster-secret-file': 'x' }),
-      /--cluster-secret-file: .*--peers 1@.*--join.*--raft/,
-    )
+    refused(flags({ '--cluster-secret-file': 'x' }), /--cluster-secret-file: .*--peers 1@.*--join.*--raft/)
     refused(flags({ '--peers': peers, '--node-id': '4' }), /--peers: .*id 4.*not in the list/)
     refused(flags({ '--peers': '127.0.0.1:9192' }), /is not a valid peer; .* list of id@host:port/)
     refused(flags({ '--peers': '1@a:1,' }), /"" is not a valid peer/)

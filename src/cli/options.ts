@@ -166,26 +166,10 @@ const flags: Readonly<Record<string, SettingFlag>> = {
     '<host:port>',
     `address of the HTTP API (health checks, "chronik cluster" commands), or ${HTTP_OFF}`,
   ),
-  raft: one(
-    '--raft',
-    '<host:port>',
-    'address on which this node listens for the other nodes (Raft)',
-  ),
-  'advertised.raft': one(
-    '--advertised-raft',
-    '<host:port>',
-    'address at which the other nodes reach this node',
-  ),
-  peers: one(
-    '--peers',
-    '<id@host:port,...>',
-    'the nodes that found a new cluster, including this one',
-  ),
-  join: one(
-    '--join',
-    '<host:port,...>',
-    'join a running cluster through the Raft address of any member',
-  ),
+  raft: one('--raft', '<host:port>', 'address on which this node listens for the other nodes (Raft)'),
+  'advertised.raft': one('--advertised-raft', '<host:port>', 'address at which the other nodes reach this node'),
+  peers: one('--peers', '<id@host:port,...>', 'the nodes that found a new cluster, including this one'),
+  join: one('--join', '<host:port,...>', 'join a running cluster through the Raft address of any member'),
   'cluster.secret.file': one(
     '--cluster-secret-file',
     '<path>',
@@ -212,17 +196,14 @@ const flags: Readonly<Record<string, SettingFlag>> = {
   'logging.format': one('--log-format', '<format>', 'text or json'),
 }
 
-export const settings: readonly Setting[] = Object.entries({
-  ...processSettings,
-  ...allBrokerConfigs,
-}).map(([key, definition]) => {
-  const flag = flags[key]
-  return { key, definition, flag, environment: environmentName(flag?.name.slice(2) ?? key) }
-})
-
-export const settingByKey: ReadonlyMap<string, Setting> = new Map(
-  settings.map((setting) => [setting.key, setting]),
+export const settings: readonly Setting[] = Object.entries({ ...processSettings, ...allBrokerConfigs }).map(
+  ([key, definition]) => {
+    const flag = flags[key]
+    return { key, definition, flag, environment: environmentName(flag?.name.slice(2) ?? key) }
+  },
 )
+
+export const settingByKey: ReadonlyMap<string, Setting> = new Map(settings.map((setting) => [setting.key, setting]))
 
 /** Also of one listener alone: `listener.name.lan.ssl.client.auth`. */
 export function findSetting(key: string): Setting | undefined {
@@ -245,8 +226,7 @@ export function findSettingByEnvironment(name: string): Setting | undefined {
     const scope = rest.slice(0, -ending.length).toLowerCase()
     const [, listener, mechanism = ''] = MECHANISM_ENDING.exec(scope) ?? []
     const found =
-      (listener &&
-        findSetting(`listener.name.${listener}.${mechanism.replaceAll('_', '-')}.${key}`)) ||
+      (listener && findSetting(`listener.name.${listener}.${mechanism.replaceAll('_', '-')}.${key}`)) ||
       (scope && findSetting(`listener.name.${scope}.${key}`))
     if (found) return found
   }

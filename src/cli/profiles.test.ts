@@ -50,10 +50,7 @@ test('a flag says more than variables that are set, a variable with a name less'
   const set = world({ CHRONIK_BOOTSTRAP: 'c:3' })
   const others = { CHRONIK_COMMAND_CONFIG: 'x' }
   assert.deepEqual(await variablesOf({ name: 'test', isFlag: false }, set), others)
-  assert.deepEqual(await variablesOf({ name: 'test', isFlag: true }, set), {
-    ...others,
-    CHRONIK_BOOTSTRAP: 'a:1,b:2',
-  })
+  assert.deepEqual(await variablesOf({ name: 'test', isFlag: true }, set), { ...others, CHRONIK_BOOTSTRAP: 'a:1,b:2' })
   const missing = variablesOf({ name: 'tset', isFlag: true }, world())
   await assert.rejects(missing, /--profile: there is no profile tset; did you mean test\?/)
 })
@@ -61,10 +58,7 @@ test('a flag says more than variables that are set, a variable with a name less'
 test('what is wrong in the file is named', async () => {
   for (const [text, message] of [
     ['bootstrap = "a:1"', /profiles\.toml: bootstrap is not a profile; a profile looks like this/],
-    [
-      '[a]\nbootstarp = "a:1"',
-      /unknown key bootstarp in profile a; valid keys are bootstrap, http, token-file/,
-    ],
+    ['[a]\nbootstarp = "a:1"', /unknown key bootstarp in profile a; valid keys are bootstrap, http, token-file/],
     ['[a]\nbootstrap = 9092', /bootstrap in profile a must be a quoted string/],
     ['[a', /profiles\.toml:1:2: /],
   ] as const) {

@@ -39,10 +39,7 @@ http = "10.0.0.1:6092,10.0.0.2:6092"    # for chronik cluster
 token-file = "/etc/chronik/http-token"`
 
 /** Undefined where there is no home for it. */
-export function profilesPath({
-  environment,
-  workingDirectory,
-}: Omit<ProfileWorld, 'disk'>): string {
+export function profilesPath({ environment, workingDirectory }: Omit<ProfileWorld, 'disk'>): string {
   const { HOME = '', XDG_CONFIG_HOME = '' } = environment
   const given = environment[PROFILES_ENVIRONMENT]
   const config = XDG_CONFIG_HOME === '' ? `${HOME}/.config` : XDG_CONFIG_HOME
@@ -55,10 +52,7 @@ export async function readProfiles(world: ProfileWorld): Promise<Profiles> {
   if ((await world.disk.stat(path)) === undefined) return new Map()
   const content = await tomlIn(path, textOfFile(await readBytes(path, world.disk), path))
   return new Map(
-    Object.entries(content as Record<string, unknown>).map(([name, profile]) => [
-      name,
-      checked(path, name, profile),
-    ]),
+    Object.entries(content as Record<string, unknown>).map(([name, profile]) => [name, checked(path, name, profile)]),
   )
 }
 
@@ -70,9 +64,7 @@ function checked(path: string, name: string, profile: unknown): Readonly<Record<
     Object.entries(profile).map(([key, value]: [string, unknown]) => {
       const known = Object.keys(VARIABLES)
       if (!known.includes(key)) {
-        throw usage(
-          `${path}: unknown key ${key} in profile ${name}; valid keys are ${known.join(', ')}`,
-        )
+        throw usage(`${path}: unknown key ${key} in profile ${name}; valid keys are ${known.join(', ')}`)
       }
       const text = Array.isArray(value) ? value.join(',') : value
       if (typeof text === 'string') return [key, text]
@@ -107,11 +99,8 @@ export async function variablesOf(
   const profile = profiles.get(name)
   if (profile === undefined) {
     const near = nearest(name, [...profiles.keys()])
-    const hint =
-      near === undefined ? '"chronik profile" lists the profiles' : `did you mean ${near}?`
-    throw usage(
-      `${isFlag ? '--profile' : PROFILE_ENVIRONMENT}: there is no profile ${name}; ${hint}`,
-    )
+    const hint = near === undefined ? '"chronik profile" lists the profiles' : `did you mean ${near}?`
+    throw usage(`${isFlag ? '--profile' : PROFILE_ENVIRONMENT}: there is no profile ${name}; ${hint}`)
   }
   return Object.fromEntries(
     Object.entries(profile)

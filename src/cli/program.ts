@@ -33,10 +33,7 @@ export async function runProgram(
 }
 
 /** The parser for these arguments; only the command that they name is loaded. */
-export async function programFor(
-  args: readonly string[],
-  table: readonly CommandEntry[],
-): Promise<Command> {
+export async function programFor(args: readonly string[], table: readonly CommandEntry[]): Promise<Command> {
   const program = new Command('chronik')
     .description(about)
     .version(VERSION, '-v, --version', 'print the version')
@@ -60,9 +57,7 @@ export async function programFor(
   })
   program.argument('[command]').allowExcessArguments()
   for (const command of [program, ...descendants(program)]) {
-    command
-      .exitOverride()
-      .configureOutput({ outputError: (text, write) => write(terminalText(withoutValues(text))) })
+    command.exitOverride().configureOutput({ outputError: (text, write) => write(terminalText(withoutValues(text))) })
   }
   return program
 }

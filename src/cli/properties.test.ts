@@ -24,16 +24,7 @@ test('separators, comments, blanks, and lines that go on', () => {
     'even = x\\\\',
     'f\\=\\:\\ g = h=i:j',
   ]
-  const expected = {
-    a: '1',
-    b: '2 ',
-    c: '3=4',
-    d: '',
-    e: '',
-    long: 'one,two,# three',
-    even: 'x\\',
-    'f=: g': 'h=i:j',
-  }
+  const expected = { a: '1', b: '2 ', c: '3=4', d: '', e: '', long: 'one,two,# three', even: 'x\\', 'f=: g': 'h=i:j' }
   for (const end of ['\n', '\r\n', '\r']) assert.deepEqual(entries(text.join(end)), expected)
   assert.deepEqual(
     parseProperties(text.join('\n')).map(({ line }) => line),
@@ -57,13 +48,8 @@ test('whatever a name and its value are, they come back as they were written', (
   const word = fc.string({ unit: 'binary', minLength: 1 })
   fc.assert(
     fc.property(fc.dictionary(word, word), (given) => {
-      const lines = Object.entries(given).map(
-        ([name, value]) => `${escaped(name)}=${escaped(value)}`,
-      )
-      assert.deepEqual(
-        new Map(Object.entries(entries(lines.join('\n')))),
-        new Map(Object.entries(given)),
-      )
+      const lines = Object.entries(given).map(([name, value]) => `${escaped(name)}=${escaped(value)}`)
+      assert.deepEqual(new Map(Object.entries(entries(lines.join('\n')))), new Map(Object.entries(given)))
     }),
     { seed: 1, numRuns: 50 },
   )

@@ -42,8 +42,6 @@ function unescaped(text: string, line: number): string {
     if (hex === undefined) return LETTERS[letter] ?? letter
     if (/^[\da-f]{4}$/i.test(hex)) return String.fromCharCode(parseInt(hex, 16))
     // What follows may be part of a password.
-    throw new SyntaxError(
-      `line ${line}: \\u needs four hexadecimal digits; write a backslash itself as \\\\`,
-    )
+    throw new SyntaxError(`line ${line}: \\u needs four hexadecimal digits; write a backslash itself as \\\\`)
   })
 }

@@ -7,10 +7,5 @@ import type { DataWorld } from './data-world.ts'
 import { realDataWorld } from './real-data-world.ts'
 
 export function realAdminWorld(): AdminWorld & DataWorld {
-  return {
-    ...realDataWorld(),
-    workingDirectory: process.cwd(),
-    readSecret: readSecretFile,
-    callHttp,
-  }
+  return { ...realDataWorld(), workingDirectory: process.cwd(), readSecret: readSecretFile, callHttp }
 }

@@ -22,12 +22,7 @@ export function realDataWorld(): DataWorld {
   const absolute = (path: string): string => absolutePath(path, { workingDirectory: process.cwd() })
   return withTerminalText<DataWorld>({
     environment: process.env,
-    env: {
-      clock: new NodeClock(),
-      timers: new NodeTimers(),
-      random: new NodeRandom(),
-      network: new NodeNetwork(),
-    },
+    env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     absolute,
     readFile: async (path) => {
       try {

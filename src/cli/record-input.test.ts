@@ -27,8 +27,7 @@ async function read(input: string | Uint8Array, format: InputFormat, chunkBytes 
     for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.subarray(at, at + chunkBytes)
   }
   const all: [string | null, string | null][] = []
-  const text = (part: Uint8Array | null): string | null =>
-    part === null ? null : Buffer.from(part).toString('latin1')
+  const text = (part: Uint8Array | null): string | null => (part === null ? null : Buffer.from(part).toString('latin1'))
   for await (const records of inputRecords(chunks(), format)) {
     for (const { key, value } of records) all.push([text(key), text(value)])
   }
@@ -59,15 +58,11 @@ test('who sends lines hears once what of them may not be meant', async () => {
     ['{"timestamp":"1798033569"}\n{"timestamp":1798033569000}', [], JSON_LINES],
     [
       'a\nb\r\nc\r\n',
-      [
-        'line 2 ends with a carriage return, which is sent unchanged; use --trim to read lines as text',
-      ],
+      ['line 2 ends with a carriage return, which is sent unchanged; use --trim to read lines as text'],
     ],
     [
       '\uFEFFa\r\nb\r\n',
-      [
-        'line 1 begins with a byte order mark, which is sent unchanged; use --trim to read lines as text',
-      ],
+      ['line 1 begins with a byte order mark, which is sent unchanged; use --trim to read lines as text'],
     ],
   ] as const) {
     const heard: string[] = []
@@ -107,11 +102,7 @@ test('JSON lines are the same in whatever way they were saved', async () => {
       fc.array(line, { maxLength: 5 }),
       fc.constantFrom('\n', '\r\n', '\r', '\r\r\n'),
       fc.constantFrom<BufferEncoding>('utf8', 'utf16le'),
-      fc.record({
-        mark: fc.boolean(),
-        lastEnd: fc.boolean(),
-        chunkBytes: fc.integer({ min: 1, max: 9 }),
-      }),
+      fc.record({ mark: fc.boolean(), lastEnd: fc.boolean(), chunkBytes: fc.integer({ min: 1, max: 9 }) }),
       async (lines, lineEnd, encoding, { mark, lastEnd, chunkBytes }) => {
         const expected = lines.map(([value]) => [null, Buffer.from(value).toString('latin1')])
         const text = lines

@@ -63,9 +63,7 @@ async function* parsedRecords(
   const { isCut, remark = () => undefined } = about
   const isPlain = format.kind === undefined && !format.trim
   const converter = new TextConverter(format.encoding)
-  const reader: LineReader = isPlain
-    ? new PlainLines(format, remark)
-    : new TextLines(format, converter, remark)
+  const reader: LineReader = isPlain ? new PlainLines(format, remark) : new TextLines(format, converter, remark)
   for await (const lines of linesOf(isPlain ? input : converted(input, converter), isCut)) {
     const records: ProducerRecord[] = []
     try {
@@ -112,9 +110,7 @@ class PlainLines implements LineReader {
     const seen = mark ?? end
     if (seen === undefined) return
     this.#remarked = true
-    this.#remark(
-      `line ${this.#line} ${seen}, which is sent unchanged; use --trim to read lines as text`,
-    )
+    this.#remark(`line ${this.#line} ${seen}, which is sent unchanged; use --trim to read lines as text`)
   }
 }
 
@@ -172,11 +168,7 @@ class TextLines implements LineReader {
       )
     }
     if (Math.abs(timestampMs) === Number.MAX_SAFE_INTEGER && text.includes('"exactTimestamp"')) {
-      once(
-        'exact',
-        `"exactTimestamp" cannot be produced; the timestamp is ${timestampMs}`,
-        'warning',
-      )
+      once('exact', `"exactTimestamp" cannot be produced; the timestamp is ${timestampMs}`, 'warning')
     }
     if (partition !== (this.#format.partition ?? partition)) {
       once(

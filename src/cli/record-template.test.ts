@@ -19,8 +19,7 @@ const record: ConsumedRecord = {
     { key: Buffer.from('b'), value: null },
   ],
 }
-const print = (format: string): string =>
-  Buffer.from(render(parseTemplate(format), record)).toString('latin1')
+const print = (format: string): string => Buffer.from(render(parseTemplate(format), record)).toString('latin1')
 
 test('every part of a record', () => {
   assert.equal(print('%t %p %o %T [%k] %K %V %h'), 'orders 3 17 1769860800000 [] -1 2 a=1,b=NULL')

@@ -24,9 +24,7 @@ const PARTS: Readonly<Record<string, (record: ConsumedRecord) => Uint8Array | st
   T: ({ timestampMs, exactTimestamp }) => String(exactTimestamp ?? timestampMs),
   d: dateOf,
   h: ({ headers }) =>
-    headers
-      .map(({ key, value }) => `${textOf(key)}=${value === null ? 'NULL' : textOf(value)}`)
-      .join(','),
+    headers.map(({ key, value }) => `${textOf(key)}=${value === null ? 'NULL' : textOf(value)}`).join(','),
   j: jsonFromRecord,
   '%': () => '%',
 }
@@ -38,9 +36,7 @@ const DATE_MS_MAX = 253_402_300_799_999
 
 function dateOf({ timestampMs, exactTimestamp }: ConsumedRecord): string {
   if (timestampMs < 0) return '-'
-  return timestampMs > DATE_MS_MAX
-    ? String(exactTimestamp ?? timestampMs)
-    : formatLocalTime(timestampMs)
+  return timestampMs > DATE_MS_MAX ? String(exactTimestamp ?? timestampMs) : formatLocalTime(timestampMs)
 }
 
 function textOf(bytes: Uint8Array): string {
@@ -54,23 +50,21 @@ export function parseTemplate(text: string): RecordTemplate {
       `--format takes a template such as '%k %v\\n', not the name of a format; see --json, --decode and --value-format`,
     )
   }
-  return [...text.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gsu)].map(
-    ([found, letter, escape]) => {
-      if (letter !== undefined) {
-        const part = PARTS[letter]
-        if (part !== undefined) return (record) => Buffer.from(part(record) ?? NO_BYTES)
-        throw usage(
-          `--format: unknown placeholder ${found}; use %v value, %k key, %t topic, %p partition, %o offset, %T milliseconds, ` +
-            '%d date, %h headers, %V and %K lengths, %j JSON, %%',
-        )
-      }
-      if (escape === undefined) return Buffer.from(found)
-      if (escape.length === 3) return Buffer.from(escape.slice(1), 'hex')
-      const character = ESCAPES[escape]
-      if (character !== undefined) return Buffer.from(character)
-      throw usage(`--format: unknown escape ${found}; use \\n, \\r, \\t, \\0, \\xff, \\\\`)
-    },
-  )
+  return [...text.matchAll(/%(.?)|\\(x[\da-f]{2}|.?)|[^%\\]+/gsu)].map(([found, letter, escape]) => {
+    if (letter !== undefined) {
+      const part = PARTS[letter]
+      if (part !== undefined) return (record) => Buffer.from(part(record) ?? NO_BYTES)
+      throw usage(
+        `--format: unknown placeholder ${found}; use %v value, %k key, %t topic, %p partition, %o offset, %T milliseconds, ` +
+          '%d date, %h headers, %V and %K lengths, %j JSON, %%',
+      )
+    }
+    if (escape === undefined) return Buffer.from(found)
+    if (escape.length === 3) return Buffer.from(escape.slice(1), 'hex')
+    const character = ESCAPES[escape]
+    if (character !== undefined) return Buffer.from(character)
+    throw usage(`--format: unknown escape ${found}; use \\n, \\r, \\t, \\0, \\xff, \\\\`)
+  })
 }
 
 export function render(template: RecordTemplate, record: ConsumedRecord): Uint8Array {

@@ -11,11 +11,9 @@ import { linesOf } from './lines.ts'
 import { lineFromRecord, recordFromJson } from './record-text.ts'
 import { textTable } from './text-table.ts'
 
-const read = (bytes: Uint8Array): string =>
-  new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
+const read = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
-const hex = (bytes: Uint8Array | null): string | null =>
-  bytes === null ? null : Buffer.from(bytes).toString('hex')
+const hex = (bytes: Uint8Array | null): string | null => (bytes === null ? null : Buffer.from(bytes).toString('hex'))
 const ODD_AS_TEXT = String.raw`b\u000a\u001b[2K\u009b2K\u202e`
 const DEFAULTS = { topic: 't', partition: undefined, headers: [] }
 
@@ -23,36 +21,27 @@ test('JSON lines carry every record there and back', () => {
   const content = fc.option(fc.oneof(fc.uint8Array(), fc.string({ unit: 'binary' }).map(text)))
   const header = fc.tuple(fc.string(), fc.option(fc.string()))
   fc.assert(
-    fc.property(
-      content,
-      content,
-      fc.array(header, { maxLength: 4 }),
-      fc.nat(),
-      (key, value, pairs, at) => {
-        const headers = pairs.map(([name, of]) => ({
-          key: text(name),
-          value: of === null ? null : text(of),
-        }))
-        const record: ConsumedRecord = {
-          topic: 'other',
-          partition: 3,
-          offset: asOffset(17),
-          timestampMs: at,
-          key,
-          value,
-          headers,
-        }
-        const line = read(lineFromRecord(record, { json: true, keySeparator: undefined }))
-        assert(line.endsWith('\n') && !line.slice(0, -1).includes('\n'))
-        const back = recordFromJson(line.slice(0, -1), 1, DEFAULTS)
-        assert.deepEqual([hex(back.key), hex(back.value)], [hex(key), hex(value)])
-        assert.deepEqual([back.topic, back.partition, back.timestampMs], ['t', 3, at])
-        assert.deepEqual(
-          back.headers?.map((h) => [hex(h.key), hex(h.value)]),
-          headers.map((h) => [hex(h.key), hex(h.value)]),
-        )
-      },
-    ),
+    fc.property(content, content, fc.array(header, { maxLength: 4 }), fc.nat(), (key, value, pairs, at) => {
+      const headers = pairs.map(([name, of]) => ({ key: text(name), value: of === null ? null : text(of) }))
+      const record: ConsumedRecord = {
+        topic: 'other',
+        partition: 3,
+        offset: asOffset(17),
+        timestampMs: at,
+        key,
+        value,
+        headers,
+      }
+      const line = read(lineFromRecord(record, { json: true, keySeparator: undefined }))
+      assert(line.endsWith('\n') && !line.slice(0, -1).includes('\n'))
+      const back = recordFromJson(line.slice(0, -1), 1, DEFAULTS)
+      assert.deepEqual([hex(back.key), hex(back.value)], [hex(key), hex(value)])
+      assert.deepEqual([back.topic, back.partition, back.timestampMs], ['t', 3, at])
+      assert.deepEqual(
+        back.headers?.map((h) => [hex(h.key), hex(h.value)]),
+        headers.map((h) => [hex(h.key), hex(h.value)]),
+      )
+    }),
   )
 })
 
@@ -84,20 +73,17 @@ test('JSON lines: other values as JSON, dates as text, what is wrong is named', 
 
 test('input is cut at line feeds, wherever its chunks end', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(fc.array(fc.constantFrom(10, 13, 65, 66), { maxLength: 6 })),
-      async (chunks) => {
-        const input = async function* (): AsyncGenerator<Uint8Array> {
-          for (const chunk of chunks) yield Uint8Array.from(chunk)
-        }
-        const lines: string[] = []
-        for await (const some of linesOf(input())) lines.push(...some.map(read))
-        const all = Buffer.from(chunks.flat()).toString()
-        const expected = all.split('\n')
-        if (expected.at(-1) === '') expected.pop()
-        assert.deepEqual(lines, expected)
-      },
-    ),
+    fc.asyncProperty(fc.array(fc.array(fc.constantFrom(10, 13, 65, 66), { maxLength: 6 })), async (chunks) => {
+      const input = async function* (): AsyncGenerator<Uint8Array> {
+        for (const chunk of chunks) yield Uint8Array.from(chunk)
+      }
+      const lines: string[] = []
+      for await (const some of linesOf(input())) lines.push(...some.map(read))
+      const all = Buffer.from(chunks.flat()).toString()
+      const expected = all.split('\n')
+      if (expected.at(-1) === '') expected.pop()
+      assert.deepEqual(lines, expected)
+    }),
   )
 })
 
@@ -120,22 +106,14 @@ test('tables line up, numbers to the right', () => {
     ['a', 1],
     ['long name', 20],
   ]
-  assert.equal(
-    textTable(['name', 'count'], rows),
-    'name       count\na              1\nlong name     20\n',
-  )
+  assert.equal(textTable(['name', 'count'], rows), 'name       count\na              1\nlong name     20\n')
   // Clients choose names: none may write to the terminal what looks like another line, or like nothing.
   assert.equal(textTable(['a'], [['b\n\u001b[2K\u009b2K\u202e']]).split('\n')[1], ODD_AS_TEXT)
   assert.deepEqual(
     [1, 2].map((n) => plural(n, 'record')),
     ['1 record', '2 records'],
   )
-  assert.deepEqual([1, 999, 1000, 2_500_000].map(bytesText), [
-    '1 byte',
-    '999 bytes',
-    '1.0 kB',
-    '2.5 MB',
-  ])
+  assert.deepEqual([1, 999, 1000, 2_500_000].map(bytesText), ['1 byte', '999 bytes', '1.0 kB', '2.5 MB'])
 })
 
 test('JSON lines keep numbers as they were written, and headers that are no text', () => {
@@ -144,14 +122,7 @@ test('JSON lines keep numbers as they were written, and headers that are no text
   assert.equal(Buffer.from(record.key!).toString(), '12345678901234567891')
   assert.equal(Buffer.from(record.value!).toString(), '{"id":9007199254740993,"price":1.10}')
   const headers = [{ key: text('offset'), value: Uint8Array.of(0, 0xff, 0xfe, 7) }]
-  const consumed = {
-    topic: 't',
-    partition: 0,
-    offset: asOffset(1),
-    timestampMs: 1,
-    key: null,
-    value: null,
-  }
+  const consumed = { topic: 't', partition: 0, offset: asOffset(1), timestampMs: 1, key: null, value: null }
   const printed = lineFromRecord({ ...consumed, headers }, { json: true, keySeparator: undefined })
   const again = recordFromJson(read(printed.subarray(0, -1)), 1, DEFAULTS)
   assert.equal(hex(again.headers?.[0]?.value ?? null), '00fffe07')

@@ -4,11 +4,7 @@
 import type { ConsumedRecord } from '../client/consumer.ts'
 import type { ProducerRecord } from '../client/producer-placement.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
-import {
-  encodePrimitive,
-  PRIMITIVE_FORMATS,
-  type PrimitiveFormat,
-} from '../base/primitive-formats.ts'
+import { encodePrimitive, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
 import { localClock } from '../env/node/dates.ts'
 import type { RecordHeader } from '../records/record-cursor.ts'
 import { Failure } from '../base/failure.ts'
@@ -38,20 +34,12 @@ export interface PrintedRecord extends ConsumedRecord {
   readonly primitives?: PrimitiveParts
 }
 
-export function withLine(
-  record: ProducerRecord,
-  line: number,
-  format: RecordDefaults,
-): InputRecord {
+export function withLine(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
   return format.encoder === undefined ? record : { ...record, line }
 }
 
 /** For a line or a row, whose key and value are still text. Throws Failure. */
-export function withFormats(
-  record: ProducerRecord,
-  line: number,
-  format: RecordDefaults,
-): InputRecord {
+export function withFormats(record: ProducerRecord, line: number, format: RecordDefaults): InputRecord {
   if (format.formats === undefined) return withLine(record, line, format)
   const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
   const key = inFormat(record.key, 'key', format.formats.key, wrong)
@@ -101,11 +89,7 @@ const FIELDS: ReadonlySet<string> = new Set([
 ])
 
 /** A record from a line of JSON; `line` counts from 1, for messages. Throws Failure. */
-export function recordFromJson(
-  text: string,
-  line: number,
-  defaults: RecordDefaults,
-): ProducerRecord {
+export function recordFromJson(text: string, line: number, defaults: RecordDefaults): ProducerRecord {
   const wrong = (what: string): Failure => new Failure(`line ${line}: ${what}`)
   let parsed: unknown
   try {
@@ -114,9 +98,7 @@ export function recordFromJson(
     throw wrong(`invalid JSON (${error instanceof Error ? error.message : String(error)})`)
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
-    throw wrong(
-      `not a JSON object; expected {"key": …, "value": …, "headers": {…}, "partition": …, "timestamp": …}`,
-    )
+    throw wrong(`not a JSON object; expected {"key": …, "value": …, "headers": {…}, "partition": …, "timestamp": …}`)
   }
   const fields = new Map<string, unknown>(Object.entries(parsed))
   for (const name of fields.keys()) {
@@ -128,8 +110,7 @@ export function recordFromJson(
     )
   }
   const partition = fields.get('partition') ?? defaults.partition
-  if (partition !== undefined && !isIndex(partition))
-    throw wrong('the partition must be a whole number')
+  if (partition !== undefined && !isIndex(partition)) throw wrong('the partition must be a whole number')
   const timestampMs = timestampFrom(fields.get('timestamp'), wrong)
   const isExact = ['key', 'value', 'headers'].every((name) => isText(fields.get(name)))
   const contents = isExact ? fields : exactFields(text)
@@ -146,10 +127,7 @@ export function recordFromJson(
       ...headersFrom(contents.get('headers'), wrong),
       ...headersFrom(contents.get('headersBase64'), wrong).map(({ key, value }) => ({
         key,
-        value:
-          value === null
-            ? null
-            : fromBase64(Buffer.from(value).toString(), 'a value in headersBase64', wrong),
+        value: value === null ? null : fromBase64(Buffer.from(value).toString(), 'a value in headersBase64', wrong),
       })),
     ],
     ...(partition === undefined ? {} : { partition }),
@@ -260,11 +238,9 @@ function headersFrom(value: unknown, wrong: (what: string) => Failure): RecordHe
     : typeof value === 'object' && !isRawJSON(value)
       ? Object.entries(value)
       : undefined
-  if (!Array.isArray(pairs))
-    throw wrong('the headers must be an object or an array of [name, value] pairs')
+  if (!Array.isArray(pairs)) throw wrong('the headers must be an object or an array of [name, value] pairs')
   return pairs.map((pair: unknown) => {
-    if (!Array.isArray(pair) || pair.length !== 2)
-      throw wrong('each header must be a [name, value] pair')
+    if (!Array.isArray(pair) || pair.length !== 2) throw wrong('each header must be a [name, value] pair')
     const [name, content]: unknown[] = pair
     if (typeof name !== 'string') throw wrong('a header name must be a string')
     return { key: encoder.encode(name), value: bytesFrom(content, wrong) }
@@ -310,10 +286,7 @@ function decodedMembers(record: PrintedRecord, name: RecordPart): string {
   const part = record.decoded?.[name]
   if (part === undefined) return membersOf(contentTo(name, record[name]))
   const { schemaId, schema, message, json, error } = part
-  const about = membersOf({
-    [`${name}Schema`]: { ...schemaId, type: schema?.type, message },
-    [`${name}Error`]: error,
-  })
+  const about = membersOf({ [`${name}Schema`]: { ...schemaId, type: schema?.type, message }, [`${name}Error`]: error })
   if (json !== undefined) return `"${name}":${json},${about}`
   return `"${name}Base64":"${Buffer.from(record[name] ?? []).toString('base64')}",${about}`
 }
@@ -346,8 +319,7 @@ function contentTo(name: 'key' | 'value', bytes: Uint8Array | null): Record<stri
 function headersTo(headers: readonly RecordHeader[]): Record<string, unknown> {
   if (headers.length === 0) return {}
   const isText = headers.every(({ value }) => value === null || textFrom(value) !== undefined)
-  const decode = (bytes: Uint8Array): string =>
-    new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
+  const decode = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
   const encode = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const pairs = headers.map(({ key, value }): [string, string | null] => [
     decode(key),

@@ -44,11 +44,7 @@ function topicLines(topic: ChosenTopic, { effective }: RestorePlan): string[] {
   ]
 }
 
-export function summaryText(
-  restored: RestoredCluster,
-  plan: RestorePlan,
-  leftOut: readonly string[],
-): string {
+export function summaryText(restored: RestoredCluster, plan: RestorePlan, leftOut: readonly string[]): string {
   const { topics, partitions, bytes, groups, settings } = restored
   const pinned = plan.missing.filter((one) => Object.keys(plan.effective.pinned(one)).length > 0)
   const changed = Map.groupBy(
@@ -99,10 +95,7 @@ function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'ski
     warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
   const [unknown, single] = [named('unknown-retention'), named('one-replica')]
   const lines = [
-    ...skipped.map(
-      (topic) =>
-        `topic ${topic.name} is NOT restored, because it already exists: ${remedyFor(topic)}`,
-    ),
+    ...skipped.map((topic) => `topic ${topic.name} is NOT restored, because it already exists: ${remedyFor(topic)}`),
     ...warnings.flatMap(linesOf),
     ...(unknown.length === 0
       ? []
@@ -112,9 +105,7 @@ function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'ski
         ]),
     ...(single.length === 0
       ? []
-      : [
-          `${namesOf(single)}: the replication factor is 1; raise it with "chronik topic alter --replication-factor"`,
-        ]),
+      : [`${namesOf(single)}: the replication factor is 1; raise it with "chronik topic alter --replication-factor"`]),
   ]
   return lines.map((line) => `warning: ${line}`)
 }

@@ -1,12 +1,6 @@
 // What commands are told of access rules: which resource, and what is allowed or denied.
 
-import {
-  type AccessRule,
-  PatternType,
-  Permission,
-  RULE_OPERATIONS,
-  WILDCARD,
-} from '../security/access-rule.ts'
+import { type AccessRule, PatternType, Permission, RULE_OPERATIONS, WILDCARD } from '../security/access-rule.ts'
 import { AclResource, CLUSTER_NAME } from '../security/rights.ts'
 import { whyUnmatchable } from '../security/unmatchable-acl.ts'
 import { usage } from '../base/failure.ts'
@@ -44,23 +38,15 @@ export function patternsOf(given: ResourceOptions): readonly Pattern[] {
     { resourceType: AclResource.cluster, name: given.cluster === true ? CLUSTER_NAME : undefined },
   ].flatMap(({ resourceType, name }) => (name === undefined ? [] : [{ resourceType, name }]))
   if (given.prefix === true && (named.length === 0 || given.cluster === true)) {
-    throw usage(
-      '--prefix needs --topic, --group or --transactional-id, and cannot be used with --cluster',
-    )
+    throw usage('--prefix needs --topic, --group or --transactional-id, and cannot be used with --cluster')
   }
   const patternType = given.prefix === true ? PatternType.prefixed : PatternType.literal
   return named.map(({ resourceType, name }) => ({ resourceType, resourceName: name, patternType }))
 }
 
-export function permissionsOf({
-  allow,
-  deny,
-}: PermissionOptions): Pick<AccessRule, 'operation' | 'permission'>[] {
+export function permissionsOf({ allow, deny }: PermissionOptions): Pick<AccessRule, 'operation' | 'permission'>[] {
   const all = (text: string | undefined, permission: number, place: string) =>
-    (text?.split(',') ?? []).map((word) => ({
-      permission,
-      operation: operationOf(word.trim(), place),
-    }))
+    (text?.split(',') ?? []).map((word) => ({ permission, operation: operationOf(word.trim(), place) }))
   return [...all(allow, Permission.allow, '--allow'), ...all(deny, Permission.deny, '--deny')]
 }
 

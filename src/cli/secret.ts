@@ -5,9 +5,7 @@ import { shellWord } from './shell-words.ts'
 import { Failure } from '../base/failure.ts'
 
 /** Fails with DiskError. */
-export type SecretReader = (
-  path: string,
-) => Promise<{ readonly text: string; readonly worldReadable: boolean }>
+export type SecretReader = (path: string) => Promise<{ readonly text: string; readonly worldReadable: boolean }>
 
 export interface SecretWorld {
   readonly readSecret: SecretReader
@@ -24,20 +22,14 @@ export interface SecretKind {
   readonly content?: string
 }
 
-export const CLUSTER_SECRET: SecretKind = {
-  name: 'cluster secret',
-  where: 'copy it to every node',
-}
+export const CLUSTER_SECRET: SecretKind = { name: 'cluster secret', where: 'copy it to every node' }
 
 export const HTTP_TOKEN: SecretKind = {
   name: 'HTTP token',
   where: 'give it to every node and to the callers of the HTTP API',
 }
 
-export const USER_PASSWORD: SecretKind = {
-  name: 'password',
-  where: 'give it to that user',
-}
+export const USER_PASSWORD: SecretKind = { name: 'password', where: 'give it to that user' }
 
 export const BACKUP_KEY: SecretKind = {
   name: 'backup key',
@@ -54,20 +46,14 @@ const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: 
   `${content} > ${shellWord(path)}`
 
 /** Fails (Failure) with what is wrong; says what is doubtful. */
-export async function readSecret(
-  given: string,
-  kind: SecretKind,
-  world: SecretWorld,
-): Promise<string> {
+export async function readSecret(given: string, kind: SecretKind, world: SecretWorld): Promise<string> {
   const path = world.absolute(given)
   const { text, worldReadable } = await world.readSecret(path).catch((error: unknown) => {
     if (!(error instanceof DiskError)) throw error
     throw new Failure(unreadable(error, path, kind), { cause: error })
   })
   if (worldReadable) {
-    world.say(
-      `warning: every user of this machine can read the ${kind.name}; chmod 600 ${shellWord(path)}`,
-    )
+    world.say(`warning: every user of this machine can read the ${kind.name}; chmod 600 ${shellWord(path)}`)
   }
   const secret = text.trim()
   if (secret !== '') return secret

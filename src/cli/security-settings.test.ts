@@ -21,11 +21,7 @@ test('per-listener and per-mechanism settings come from every source', async () 
   for (const [name, variable, value] of [
     ['sasl.enabled.mechanisms', 'SASL_ENABLED_MECHANISMS', 'PLAIN'],
     ['scram-sha-512.connections.max.reauth.ms', 'SCRAM_SHA_512_CONNECTIONS_MAX_REAUTH_MS', '5'],
-    [
-      'oauthbearer.sasl.oauthbearer.expected.issuer',
-      'OAUTHBEARER_SASL_OAUTHBEARER_EXPECTED_ISSUER',
-      'i',
-    ],
+    ['oauthbearer.sasl.oauthbearer.expected.issuer', 'OAUTHBEARER_SASL_OAUTHBEARER_EXPECTED_ISSUER', 'i'],
   ] as const) {
     const key = `listener.name.sasl_ssl.${name}`
     for (const sources of [
@@ -66,8 +62,7 @@ test("a line of Kafka's file is left out only if that lets in nobody more", () =
     const name = line.slice(0, line.indexOf('='))
     assert.throws(
       () => optionsOf({ file: kafkaFile(line) }),
-      (error) =>
-        error instanceof Failure && error.message.includes(name) && !/hunter2/.test(error.message),
+      (error) => error instanceof Failure && error.message.includes(name) && !/hunter2/.test(error.message),
       line,
     )
   }

@@ -10,8 +10,7 @@ const FILES: Readonly<Record<string, string>> = {
   '/encrypted.pem': '-----BEGIN ENCRYPTED PRIVATE KEY-----',
   '/tls.crt': '-----BEGIN CERTIFICATE-----',
 }
-const read: SecretReader = (path) =>
-  Promise.resolve({ text: FILES[path]!, worldReadable: path !== '/closed.pem' })
+const read: SecretReader = (path) => Promise.resolve({ text: FILES[path]!, worldReadable: path !== '/closed.pem' })
 
 test('each world-readable file with an unencrypted private key is named once', async () => {
   const config = {

@@ -23,14 +23,10 @@ export async function securityWarnings(
   for (const principal of superusers.filter((one) => /[,\s](?:User|Token):/.test(one))) {
     warnings.push(`super.users: "${principal}" is one principal; separate principals with ;`)
   }
-  const keyFiles = Object.entries(config).flatMap(([name, path]) =>
-    path && KEY_FILE_CONFIG.test(name) ? [path] : [],
-  )
+  const keyFiles = Object.entries(config).flatMap(([name, path]) => (path && KEY_FILE_CONFIG.test(name) ? [path] : []))
   for (const path of new Set(keyFiles)) {
     if (await exposesKey(path, read)) {
-      warnings.push(
-        `every user of this machine can read the private key; chmod 600 ${shellWord(path)}`,
-      )
+      warnings.push(`every user of this machine can read the private key; chmod 600 ${shellWord(path)}`)
     }
   }
   return warnings

@@ -4,20 +4,7 @@ import { test } from 'node:test'
 import { shellLine } from './shell-words.ts'
 
 test('a shell reads quoted words back unchanged, and the line has no control characters', () => {
-  const words = [
-    'plain',
-    '',
-    'a b',
-    "it's",
-    '$HOME',
-    '*',
-    '~',
-    '#',
-    'a;b',
-    '"\\',
-    "\u001b[31m'\\a\n",
-    'é\u009bf\u202e',
-  ]
+  const words = ['plain', '', 'a b', "it's", '$HOME', '*', '~', '#', 'a;b', '"\\', "\u001b[31m'\\a\n", 'é\u009bf\u202e']
   const line = shellLine(words)
   assert.doesNotMatch(line, /\p{Cc}/u)
   const read = execFileSync('bash', ['-c', `printf '%s\\0' ${line}`], { encoding: 'utf8' })

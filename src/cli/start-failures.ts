@@ -15,22 +15,15 @@ import { LOCK_FILE } from './reset.ts'
 import type { NodeOptions } from './options-start.ts'
 
 /** What to throw instead of `error`; the error itself where it is a defect rather than something to mend. */
-export function explainStartFailure(
-  error: unknown,
-  options: NodeOptions,
-  container?: Container,
-): unknown {
+export function explainStartFailure(error: unknown, options: NodeOptions, container?: Container): unknown {
   // With this exit code, systemd does not start the node again.
-  if (error instanceof NodeRemovedError || error instanceof WrongClusterError)
-    return usage(error.message)
+  if (error instanceof NodeRemovedError || error instanceof WrongClusterError) return usage(error.message)
   const message =
     error instanceof NetError
       ? explainNet(error, options)
       : error instanceof DiskError
         ? explainDisk(error, options.dataDir, container)
-        : error instanceof StoreError ||
-            error instanceof OptionsError ||
-            error instanceof FormationError
+        : error instanceof StoreError || error instanceof OptionsError || error instanceof FormationError
           ? error.message
           : undefined
   return message === undefined ? error : new Failure(message, { cause: error })
@@ -56,9 +49,7 @@ function explainNet(error: NetError, options: NodeOptions): string | undefined {
   if (address === undefined) return undefined
   const { http, cluster, shards = 1 } = options
   const kafkaPorts =
-    shards === 1
-      ? 'or move all ports with --port-base port'
-      : 'which begins a range of ports, one for each shard'
+    shards === 1 ? 'or move all ports with --port-base port' : 'which begins a range of ports, one for each shard'
   const elsewhere =
     http !== undefined && address === hostPort(http)
       ? 'choose another HTTP address with --http host:port, or disable HTTP with --http off'

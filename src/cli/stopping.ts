@@ -25,11 +25,7 @@ export interface Stoppable {
 
 /** Starts the node, waits for a signal, stops it. A signal that comes before it has started ends the process at once. */
 export async function runUntilStopped(
-  world: {
-    readonly signals: Signals
-    readonly exitNow: ExitNow
-    readonly say: (text: string) => void
-  },
+  world: { readonly signals: Signals; readonly exitNow: ExitNow; readonly say: (text: string) => void },
   env: Pick<Env, 'clock' | 'timers'>,
   start: () => Promise<Stoppable>,
 ): Promise<void> {
@@ -58,9 +54,7 @@ export async function runUntilStopped(
       reason = (await Promise.race([left, ...failures])) ?? reason
     }
     const deadline = env.timers.after(STOP_MS_MAX, () => {
-      world.say(
-        `shutdown did not finish within ${STOP_MS_MAX} ms, so the process exits; acknowledged data is safe`,
-      )
+      world.say(`shutdown did not finish within ${STOP_MS_MAX} ms, so the process exits; acknowledged data is safe`)
       world.exitNow(1)
     })
     await node.stop()

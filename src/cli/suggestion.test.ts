@@ -9,10 +9,7 @@ test('a suggestion has the options that select the cluster for its command', () 
     suggested(world, given, 'group describe', 'a$b'),
     `"chronik group describe 'a$b' --bootstrap k:1 --profile 'my prod'"`,
   )
-  assert.equal(
-    suggested(world, {}, 'cluster status'),
-    '"chronik cluster status --http h:1 --token-file token"',
-  )
+  assert.equal(suggested(world, {}, 'cluster status'), '"chronik cluster status --http h:1 --token-file token"')
   assert.equal(suggestedDev('chronik', 'kill 1', 'a b'), `"chronik dev kill 1 --data-dir 'a b'"`)
 })
 

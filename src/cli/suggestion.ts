@@ -87,8 +87,7 @@ export function suggestedAgain(world: World, command: Command, ...more: readonly
   for (let at: Command | null = command; at !== null; at = at.parent) path.unshift(at)
   const given = command.optsWithGlobals<ClusterSelection>()
   const implicit = SELECTORS.filter(
-    ({ key, flag }) =>
-      given[key] === undefined && command.options.some(({ long }) => long === flag),
+    ({ key, flag }) => given[key] === undefined && command.options.some(({ long }) => long === flag),
   )
   const operands: readonly unknown[] = command.processedArgs.flat()
   return lineOf(
@@ -121,15 +120,7 @@ function typed(command: Command, option: Option): string[] {
   return values.flatMap((value) => (typeof value === 'string' ? [flag, value] : [flag]))
 }
 
-function lineOf(
-  names: readonly string[],
-  operands: readonly string[],
-  options: readonly string[],
-): string {
+function lineOf(names: readonly string[], operands: readonly string[], options: readonly string[]): string {
   const looksLikeOption = operands.some((one) => one.startsWith('-'))
-  return shellLine(
-    looksLikeOption
-      ? [...names, ...options, '--', ...operands]
-      : [...names, ...operands, ...options],
-  )
+  return shellLine(looksLikeOption ? [...names, ...options, '--', ...operands] : [...names, ...operands, ...options])
 }

@@ -34,16 +34,10 @@ export function numericColumns(rows: readonly Row[]): readonly number[] {
 
 /** Whether the row has only text, including in columns that otherwise hold numbers. */
 const namesNumbers = (row: Row, numeric: readonly number[]): boolean =>
-  numeric.length > 0 &&
-  numeric.every((i) => (row.cells[i] ?? '') !== '') &&
-  !filled(row).some(isNumeric)
+  numeric.length > 0 && numeric.every((i) => (row.cells[i] ?? '') !== '') && !filled(row).some(isNumeric)
 
 /** `isProse`: whether a line's commas are followed by spaces, as in `Initech, Inc.`. Throws Failure if another row may be the header. */
-export function checkHeader(
-  header: Row,
-  rows: readonly Row[],
-  isProse: (row: Row) => boolean,
-): void {
+export function checkHeader(header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): void {
   const at = rows.indexOf(header)
   const below = rows.slice(at + 1)
   const title = rows.slice(0, at).filter((row) => !isBlank(row))
@@ -64,12 +58,7 @@ export function checkHeader(
   }
 }
 
-function isTitle(
-  title: readonly Row[],
-  header: Row,
-  rows: readonly Row[],
-  isProse: (row: Row) => boolean,
-): boolean {
+function isTitle(title: readonly Row[], header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): boolean {
   const at = rows.indexOf(header)
   const body = rows.slice(at + 1).filter((row) => !isBlank(row))
   if (body.filter(({ cells }) => cells.length > 1).length * 2 <= body.length) return false
@@ -79,9 +68,7 @@ function isTitle(
   const isPadded = title.every(({ cells }) => cells.length >= header.cells.length)
   if (!isPadded && isProse(header)) return false
   return (
-    isBlank(rows[at - 1]!) ||
-    namesNumbers(header, numericColumns(body)) ||
-    (isPadded && filled(header).length >= 3)
+    isBlank(rows[at - 1]!) || namesNumbers(header, numericColumns(body)) || (isPadded && filled(header).length >= 3)
   )
 }
 
@@ -99,8 +86,7 @@ function ambiguous(first: Row, second: Row): Failure {
 
 export const shown = (row: Row): string => JSON.stringify(filled(row).join(' | ').slice(0, 40))
 
-const SUM =
-  /^(grand |sub-?)?(totals?|sum|summe|gesamt|insgesamt|somme|suma|totale|totaal|summa|итого|合计|合計):?$/i
+const SUM = /^(grand |sub-?)?(totals?|sum|summe|gesamt|insgesamt|somme|suma|totale|totaal|summa|итого|合计|合計):?$/i
 
 const isSum = (row: Row): boolean => row.cells.includes('') && SUM.test(filled(row)[0] ?? '')
 

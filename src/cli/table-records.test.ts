@@ -77,18 +77,12 @@ test('an ambiguous header is refused, and --header-line settles it', () => {
     ['Exported,today\n\nid,name\n7,Ann', 3, 3, 1],
   ]
   for (const [text, line, headerLine, records] of cases) {
-    const message = new RegExp(
-      `^line ${line}: the header is ambiguous.*--header-line ${headerLine}`,
-    )
+    const message = new RegExp(`^line ${line}: the header is ambiguous.*--header-line ${headerLine}`)
     assert.throws(() => read(text), { message }, text)
     assert.equal(read(text, { headerLine }).values.length, records, text)
   }
-  assert.deepEqual(read('company\nInitech, Inc.', { headerLine: 1 }).values, [
-    '{"company":"Initech, Inc."}',
-  ])
-  assert.deepEqual(read(`${'x\n'.repeat(40)}a;b\n1;2`, { headerLine: 41 }).values, [
-    '{"a":"1","b":"2"}',
-  ])
+  assert.deepEqual(read('company\nInitech, Inc.', { headerLine: 1 }).values, ['{"company":"Initech, Inc."}'])
+  assert.deepEqual(read(`${'x\n'.repeat(40)}a;b\n1;2`, { headerLine: 41 }).values, ['{"a":"1","b":"2"}'])
   assert.throws(() => read('a\n1', { headerLine: 9 }), /line 9 is empty or beyond the end/)
 })
 
@@ -98,9 +92,7 @@ test('an ambiguous end of the table is refused, and --last-line settles it', () 
     for (const footer of ['Total;;', '(2 rows)', 'id;price', '\nSource: shop;', '\nsku;stock']) {
       const text = `${table}${footer}`
       const line = text.split('\n').length
-      const message = new RegExp(
-        `^line ${line}: the end of the table is ambiguous.*--last-line ${line - 1} `,
-      )
+      const message = new RegExp(`^line ${line}: the end of the table is ambiguous.*--last-line ${line - 1} `)
       assert.throws(() => read(text), { message }, footer)
       assert.equal(read(text, { lastLine: line - 1 }).values.length, count)
       assert.equal(read(text, { lastLine: Infinity }).values.length, count + 1)
@@ -119,24 +111,14 @@ test('what can not be told is refused, with its line', () => {
       `id;name\n${long}1;2;3`,
       'line 42: "3" is in column 3, which has no name in the header; name the column, or quote the value',
     ],
-    [
-      '7;Ann;1,50\n8;Bo;2,00',
-      /^line 1: expected column names, but found "7 \| Ann \| 1,50"; add a header line/,
-    ],
+    ['7;Ann;1,50\n8;Bo;2,00', /^line 1: expected column names, but found "7 \| Ann \| 1,50"; add a header line/],
     ...[';', ','].map(
       (between) =>
-        [
-          `id${between}\n1${between}x\n2${between}y`,
-          /^line 2: expected column names, but found "1 \| x"/,
-        ] as const,
+        [`id${between}\n1${between}x\n2${between}y`, /^line 2: expected column names, but found "1 \| x"/] as const,
     ),
     ['id;id\n1;2', 'line 1: two columns are named id'],
     ['id;name\n1;Ann\n;Bo', 'line 3: the key column id is empty', { keyColumn: 'id' }],
-    [
-      'id;name\n1;Ann',
-      '--key-column: there is no column key; the header in line 1 has id, name',
-      { keyColumn: 'key' },
-    ],
+    ['id;name\n1;Ann', '--key-column: there is no column key; the header in line 1 has id, name', { keyColumn: 'key' }],
     ['id;name\n1;Ann\n2;"Bo\n3;Cy', 'line 3: the opening quote is never closed'],
     [
       'id;name\n1;Ann\n2;"Bo" Lee',
@@ -150,54 +132,40 @@ test('what can not be told is refused, with its line', () => {
 test('whatever cells hold, a table brings it', () => {
   const cell = fc.oneof(
     fc.string({ unit: 'grapheme' }),
-    fc
-      .array(fc.constantFrom('"', ';', ',', '\t', '|', '\n', ' ', 'x'), { maxLength: 6 })
-      .map((all) => all.join('')),
+    fc.array(fc.constantFrom('"', ';', ',', '\t', '|', '\n', ' ', 'x'), { maxLength: 6 }).map((all) => all.join('')),
   )
-  const table = fc.integer({ min: 1, max: 5 }).chain((width) =>
-    fc.array(fc.array(cell, { minLength: width, maxLength: width }), {
-      minLength: 1,
-      maxLength: 45,
-    }),
-  )
+  const table = fc
+    .integer({ min: 1, max: 5 })
+    .chain((width) => fc.array(fc.array(cell, { minLength: width, maxLength: width }), { minLength: 1, maxLength: 45 }))
   fc.assert(
-    fc.property(
-      table,
-      fc.constantFrom(';', ',', '\t', '|'),
-      fc.boolean(),
-      (rows, delimiter, all) => {
-        const names = rows[0]!.map((_, i) => `column ${i}`)
-        const filled = rows.filter((row) => row.some((one) => one.trim() !== ''))
-        const written = [names, ...rows].map((row) =>
-          row
-            .map((one) => {
-              const needsQuotes = all || /["\n;,|\t]/.test(one) || one !== one.trim()
-              return needsQuotes ? `"${one.replaceAll('"', '""')}"` : one
-            })
-            .join(delimiter),
-        )
-        const text = written.join('\n')
-        const { values } = read(text, { headerLine: 1, lastLine: Infinity })
-        // Without the options, the result is the same or a refusal.
-        try {
-          assert.deepEqual(read(text).values, values)
-        } catch (error) {
-          if (!(error instanceof Failure) || !/ is ambiguous/.test(error.message)) throw error
-        }
-        const got = values.map((value): unknown => JSON.parse(value))
-        const expected = filled.map((row) =>
-          Object.fromEntries(
-            names.map((name, i) => [name, /^="([^"]*)"$/.exec(row[i]!)?.[1] ?? row[i]]),
-          ),
-        )
-        assert.deepEqual(
-          got.filter((one) =>
-            Object.values(one as object).some((value) => String(value).trim() !== ''),
-          ),
-          expected,
-        )
-      },
-    ),
+    fc.property(table, fc.constantFrom(';', ',', '\t', '|'), fc.boolean(), (rows, delimiter, all) => {
+      const names = rows[0]!.map((_, i) => `column ${i}`)
+      const filled = rows.filter((row) => row.some((one) => one.trim() !== ''))
+      const written = [names, ...rows].map((row) =>
+        row
+          .map((one) => {
+            const needsQuotes = all || /["\n;,|\t]/.test(one) || one !== one.trim()
+            return needsQuotes ? `"${one.replaceAll('"', '""')}"` : one
+          })
+          .join(delimiter),
+      )
+      const text = written.join('\n')
+      const { values } = read(text, { headerLine: 1, lastLine: Infinity })
+      // Without the options, the result is the same or a refusal.
+      try {
+        assert.deepEqual(read(text).values, values)
+      } catch (error) {
+        if (!(error instanceof Failure) || !/ is ambiguous/.test(error.message)) throw error
+      }
+      const got = values.map((value): unknown => JSON.parse(value))
+      const expected = filled.map((row) =>
+        Object.fromEntries(names.map((name, i) => [name, /^="([^"]*)"$/.exec(row[i]!)?.[1] ?? row[i]])),
+      )
+      assert.deepEqual(
+        got.filter((one) => Object.values(one as object).some((value) => String(value).trim() !== '')),
+        expected,
+      )
+    }),
     { numRuns: 500 },
   )
 })

@@ -5,15 +5,7 @@ import type { ProducerRecord } from '../client/producer-placement.ts'
 import { CsvRows, type Row } from './csv.ts'
 import { Failure } from '../base/failure.ts'
 import { type RecordDefaults, withFormats } from './record-text.ts'
-import {
-  areUnits,
-  checkHeader,
-  checkIsData,
-  isBlank,
-  numericColumns,
-  shown,
-  type TableShape,
-} from './table-layout.ts'
+import { areUnits, checkHeader, checkIsData, isBlank, numericColumns, shown, type TableShape } from './table-layout.ts'
 
 export interface TableFormat extends RecordDefaults {
   /** Its cells are the keys. */
@@ -70,8 +62,7 @@ export class TableRecords {
   /** The records that are whole with this line, which counts from 1. Throws Failure. */
   take(text: string, line: number): readonly ProducerRecord[] {
     const { headerLine = 1, lastLine = Infinity } = this.#format
-    if (line > lastLine || (line < headerLine && !(line === 1 && SEPARATOR_LINE.test(text))))
-      return []
+    if (line > lastLine || (line < headerLine && !(line === 1 && SEPARATOR_LINE.test(text)))) return []
     if (this.#head === undefined) return this.#recordsOf([this.#rows.push(text, line)])
     this.#head.push({ line, text })
     return this.#head.length < LINES_LOOKED_AT ? [] : this.#begin()
@@ -91,9 +82,7 @@ export class TableRecords {
     const table = lines.slice(named ? 1 : 0)
     const { headerLine } = this.#format
     const { header, rows } =
-      headerLine === undefined
-        ? this.#detect(table, delimiter)
-        : this.#headerAt(headerLine, table, delimiter)
+      headerLine === undefined ? this.#detect(table, delimiter) : this.#headerAt(headerLine, table, delimiter)
     if (header === undefined) return []
     this.#columns = columnsOf(header)
     this.#named = new Set(this.#columns.map(({ index }) => index))
@@ -108,10 +97,7 @@ export class TableRecords {
     this.#shape = { header, numeric: numericColumns(below) }
     const [first, second] = below.filter((row) => !isBlank(row))
     if (first !== undefined && second !== undefined && areUnits(first, second)) {
-      this.#remark(
-        `line ${first.line} looks like a row of units, but is sent as a record`,
-        'warning',
-      )
+      this.#remark(`line ${first.line} looks like a row of units, but is sent as a record`, 'warning')
     }
     return this.#recordsOf(below)
   }
@@ -120,14 +106,11 @@ export class TableRecords {
     let rows = this.#read(lines, delimiter)
     let header = headerOf(rows)
     const above = rows.slice(0, header && rows.indexOf(header))
-    const isColumn =
-      above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlank(row))
+    const isColumn = above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlank(row))
     // A single column of numbers like 1,50 is no table of two with a title above.
-    const isDecimal =
-      delimiter === ',' && isColumn && header?.cells.every((cell) => /^\d+$/.test(cell))
+    const isDecimal = delimiter === ',' && isColumn && header?.cells.every((cell) => /^\d+$/.test(cell))
     // In a single column, a value may end with what looks like a delimiter.
-    const isSingle =
-      this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlank)
+    const isSingle = this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlank)
     if (isDecimal === true || isSingle) {
       rows = this.#read(lines, NO_DELIMITER)
       header = headerOf(rows)
@@ -142,15 +125,13 @@ export class TableRecords {
     checkHeader(
       header,
       rows,
-      (row) =>
-        delimiter === ',' && /, [^"]/.test(lines.find(({ line }) => line === row.line)!.text),
+      (row) => delimiter === ',' && /, [^"]/.test(lines.find(({ line }) => line === row.line)!.text),
     )
     return { header, rows }
   }
 
   #headerAt(line: number, lines: readonly Line[], delimiter: string) {
-    const isOneColumn =
-      this.#format.delimiter === undefined && lines[0]?.text.includes(delimiter) === false
+    const isOneColumn = this.#format.delimiter === undefined && lines[0]?.text.includes(delimiter) === false
     // A quoted name may continue on the next line.
     const isOpen = (lines[0]?.text.split('"').length ?? 1) % 2 === 0
     const rows = this.#read(lines, isOneColumn && !isOpen ? NO_DELIMITER : delimiter)
@@ -173,9 +154,7 @@ export class TableRecords {
     const column = exact ?? (alike.length === 1 ? alike[0] : undefined)
     if (column !== undefined) return column
     const names = this.#columns.map(({ name }) => name).join(', ')
-    throw new Failure(
-      `--key-column: there is no column ${keyColumn}; the header in line ${line} has ${names}`,
-    )
+    throw new Failure(`--key-column: there is no column ${keyColumn}; the header in line ${line} has ${names}`)
   }
 
   #recordsOf(rows: readonly (Row | undefined)[]): readonly ProducerRecord[] {
@@ -203,8 +182,7 @@ export class TableRecords {
     }
     // Written by hand, since an object would put names that are numbers first.
     const fields = this.#columns.map(
-      ({ name, index }) =>
-        `${JSON.stringify(name)}:${JSON.stringify(unwrapped(row.cells[index] ?? ''))}`,
+      ({ name, index }) => `${JSON.stringify(name)}:${JSON.stringify(unwrapped(row.cells[index] ?? ''))}`,
     )
     return {
       topic,
@@ -229,8 +207,7 @@ function delimiterOf(
   given: string | undefined,
 ): readonly [named: boolean, delimiter: string] {
   const named = SEPARATOR_LINE.exec(lines[0]?.text ?? '')?.[1]
-  if (given !== undefined || named !== undefined)
-    return [named !== undefined, given ?? named ?? ',']
+  if (given !== undefined || named !== undefined) return [named !== undefined, given ?? named ?? ',']
   const fits = DELIMITERS.map((delimiter) => ({ delimiter, fit: fitOf(lines, delimiter) }))
   return [false, fits.reduce((best, one) => (one.fit > best.fit ? one : best)).delimiter]
 }

@@ -13,8 +13,7 @@ export function withTerminalText<World extends DataWorld>(world: World): World {
   return {
     ...world,
     output: {
-      write: (text: string | Uint8Array) =>
-        output.write(typeof text === 'string' ? terminalText(text) : text),
+      write: (text: string | Uint8Array) => output.write(typeof text === 'string' ? terminalText(text) : text),
       get isClosed() {
         return output.isClosed
       },

@@ -30,10 +30,7 @@ export function cutAt(bytes: Uint8Array, places: readonly number[]): Uint8Array[
 
 test('text is the same in whatever way it was saved', () => {
   // JSON and tables begin with a character of ASCII.
-  const rest = fc.oneof(
-    fc.string({ unit: 'grapheme' }),
-    fc.constantFrom('\uFFFD', '\uFEFF', '😀😀'),
-  )
+  const rest = fc.oneof(fc.string({ unit: 'grapheme' }), fc.constantFrom('\uFFFD', '\uFEFF', '😀😀'))
   const text = rest.map((some) => `{${some.replaceAll('\0', '')}`)
   fc.assert(
     fc.property(text, fc.array(fc.nat(), { maxLength: 5 }), (original, places) => {
@@ -48,10 +45,7 @@ test('text is the same in whatever way it was saved', () => {
 test('an encoding of one byte a character has to be named', () => {
   const latin1 = Buffer.from('Café crème', 'latin1')
   assert.equal(textFrom(convert([latin1])), undefined)
-  assert.match(
-    notText(latin1, 'UTF-8'),
-    /intended text is "Café crème", add --encoding windows-1252/,
-  )
+  assert.match(notText(latin1, 'UTF-8'), /intended text is "Café crème", add --encoding windows-1252/)
   assert.equal(textFrom(convert([latin1], 'latin1')), 'Café crème')
   assert.equal(textFrom(convert([Buffer.of(0x80)], 'windows-1252')), '€')
   // A byte order mark says more than a person who saved another file in another way.

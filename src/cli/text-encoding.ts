@@ -97,8 +97,7 @@ const savedAsUtf8 = (bytes: Uint8Array, converter: TextConverter): Buffer =>
 
 /** Says of `bytes`, for which `textFrom` has no text, what is wrong and what to do. */
 export function notText(bytes: Uint8Array, encoding: string): string {
-  if (encoding !== 'UTF-8')
-    return `this is not ${encoding}, the encoding that the input appears to use`
+  if (encoding !== 'UTF-8') return `this is not ${encoding}, the encoding that the input appears to use`
   const guess = new TextDecoder('windows-1252').decode(bytes)
   const [cell = ''] = /[^"{}:,;\t]{0,20}[^\0-\x7f][^"{}:,;\t]{0,20}/.exec(guess) ?? []
   const shown = cell.trim()

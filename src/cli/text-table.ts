@@ -6,9 +6,7 @@ export type Cell = string | number
 
 export function textTable(head: readonly string[], given: readonly (readonly Cell[])[]): string {
   // Clients choose names of groups, users and themselves.
-  const rows = given.map((row) =>
-    row.map((cell) => (typeof cell === 'string' ? visibleText(cell) : cell)),
-  )
+  const rows = given.map((row) => row.map((cell) => (typeof cell === 'string' ? visibleText(cell) : cell)))
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map((row) => String(row[column] ?? '').length)),
   )
@@ -17,9 +15,7 @@ export function textTable(head: readonly string[], given: readonly (readonly Cel
     cells
       .map((cell, column) => {
         const width = widths[column] ?? 0
-        return numeric[column] === true && rows.length > 0
-          ? String(cell).padStart(width)
-          : String(cell).padEnd(width)
+        return numeric[column] === true && rows.length > 0 ? String(cell).padStart(width) : String(cell).padEnd(width)
       })
       .join('  ')
       .trimEnd()

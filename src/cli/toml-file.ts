@@ -60,8 +60,7 @@ export async function readBytes(path: string, disk: Disk): Promise<Uint8Array> {
     const file = await disk.open(path, 'read')
     try {
       const bytes = await file.size()
-      if (bytes > BYTES_MAX)
-        throw usage(`${path}: too large for a configuration file (${bytes} bytes)`)
+      if (bytes > BYTES_MAX) throw usage(`${path}: too large for a configuration file (${bytes} bytes)`)
       const content = new Uint8Array(bytes)
       return content.subarray(0, await file.read(content, 0))
     } finally {

@@ -32,12 +32,7 @@ c = 1
 ''' # end
 d = { e = [1, 2] }
 `
-  assert.deepEqual(read(text), {
-    listeners: ['A://h:1', 'B]'],
-    a: 'x # = [" ',
-    b: 'c = 1\n',
-    d: { e: [1, 2] },
-  })
+  assert.deepEqual(read(text), { listeners: ['A://h:1', 'B]'], a: 'x # = [" ', b: 'c = 1\n', d: { e: [1, 2] } })
 })
 
 test('lines stay where they are, and what is no list of names is left to the parser', () => {
@@ -50,16 +45,8 @@ test('lines stay where they are, and what is no list of names is left to the par
 
 test('what any file says is the same under whole names', () => {
   const key = fc.stringMatching(/^[a-z0-9_ #=[-]{1,6}$/)
-  const value = fc.oneof(
-    fc.integer(),
-    fc.boolean(),
-    fc.string(),
-    fc.array(fc.string(), { maxLength: 3 }),
-  )
-  const table = fc.dictionary(
-    key,
-    fc.oneof(value, fc.dictionary(key, value, { minKeys: 1, maxKeys: 3 })),
-  )
+  const value = fc.oneof(fc.integer(), fc.boolean(), fc.string(), fc.array(fc.string(), { maxLength: 3 }))
+  const table = fc.dictionary(key, fc.oneof(value, fc.dictionary(key, value, { minKeys: 1, maxKeys: 3 })))
   fc.assert(
     fc.property(table, (given) => {
       const flat = Object.entries(given).flatMap(([name, inner]) =>

@@ -28,10 +28,7 @@ export function withWholeNames(text: string): string | undefined {
 }
 
 /** A name in its parts, bare or quoted; `end` is behind the blanks that follow. */
-function keyAt(
-  text: string,
-  from: number,
-): { readonly name: string; readonly end: number } | undefined {
+function keyAt(text: string, from: number): { readonly name: string; readonly end: number } | undefined {
   const part = /[ \t]*(?:([\w-]+)|"([^"\\\n]*)"|'([^'\n]*)')[ \t]*/y
   const parts: string[] = []
   for (let at = from; ; at = part.lastIndex + 1) {

@@ -1,11 +1,6 @@
 // Tells which batches of one partition's `read_committed` fetch response belong to aborted transactions (KIP-98).
 
-import {
-  exactProducerIdAt,
-  isControlAt,
-  isTransactionalAt,
-  lastOffsetAt,
-} from '../records/batch-header.ts'
+import { exactProducerIdAt, isControlAt, isTransactionalAt, lastOffsetAt } from '../records/batch-header.ts'
 import { markerAt } from '../records/markers.ts'
 
 /** An entry of the response's list of aborted transactions. */
@@ -34,8 +29,7 @@ export class AbortedFilter {
     if (!isControlAt(bytes, at)) {
       return isTransactionalAt(bytes, at) && this.#producers.has(exactProducerIdAt(bytes, at))
     }
-    if (markerAt(bytes, at)?.committed === false)
-      this.#producers.delete(exactProducerIdAt(bytes, at))
+    if (markerAt(bytes, at)?.committed === false) this.#producers.delete(exactProducerIdAt(bytes, at))
     return false
   }
 }

@@ -39,14 +39,9 @@ export function findAccessRules(cluster: Cluster, filter: AccessRuleFilter): Pro
 }
 
 /** Those that are there already stay. */
-export async function addAccessRules(
-  cluster: Cluster,
-  rules: readonly AccessRule[],
-): Promise<void> {
+export async function addAccessRules(cluster: Cluster, rules: readonly AccessRule[]): Promise<void> {
   await atController(cluster, true, async (connection) => {
-    const answer = await connection.request(createAcls, () => ({
-      creations: rules.map(asCreation),
-    }))
+    const answer = await connection.request(createAcls, () => ({ creations: rules.map(asCreation) }))
     for (const { errorCode, errorMessage } of answer.results) {
       throwIfError(errorCode, 'add ACLs', errorMessage)
     }
@@ -54,10 +49,7 @@ export async function addAccessRules(
 }
 
 /** Exactly these; those that are gone already stay away. */
-export async function removeAccessRules(
-  cluster: Cluster,
-  rules: readonly AccessRule[],
-): Promise<void> {
+export async function removeAccessRules(cluster: Cluster, rules: readonly AccessRule[]): Promise<void> {
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(asFilter) }))
     for (const { errorCode, errorMessage } of answer.filterResults) {

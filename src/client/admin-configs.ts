@@ -49,10 +49,7 @@ const DELETE = 1
 const TOPICS_AT_ONCE = 200
 
 /** Sorted by name. Throws KafkaError, RequestError. */
-export async function describeConfig(
-  cluster: Cluster,
-  { type, name }: ConfigResource,
-): Promise<ConfigEntry[]> {
+export async function describeConfig(cluster: Cluster, { type, name }: ConfigResource): Promise<ConfigEntry[]> {
   return (await describeSome(cluster, type, [name], false)).flatMap(({ entries }) => entries)
 }
 
@@ -80,30 +77,20 @@ function describeSome(
 ): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
   return atController(cluster, true, async (connection) => {
     const { results } = await connection.request(describeConfigs, () => ({
-      resources: names.map((resourceName) => ({
-        resourceType: TYPES[type],
-        resourceName,
-        configurationKeys: null,
-      })),
+      resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys: null })),
     }))
     const isUnavailable = results.every(
-      ({ errorCode }) =>
-        isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
     )
     return results.map(({ resourceName, errorCode, errorMessage, configs }) => {
       const context = `configuration of ${type} ${resourceName}`
-      const error =
-        errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, context, errorMessage)
+      const error = errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, context, errorMessage)
       if (error !== undefined && (isUnavailable || !returnsErrors)) throw error
       const entries = configs.map(({ name, value, readOnly, configSource }) => {
         const source = SOURCES[configSource] ?? 'unknown'
         return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
       })
-      return {
-        name: resourceName,
-        error,
-        entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)),
-      }
+      return { name: resourceName, error, entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
     })
   })
 }
@@ -134,11 +121,7 @@ export async function alterConfig(
     }))
     for (const { errorCode, errorMessage } of answer.responses) {
       const { type, name } = resource
-      throwIfError(
-        errorCode,
-        `configs of ${name === '' ? 'all brokers' : `${type} ${name}`}`,
-        errorMessage,
-      )
+      throwIfError(errorCode, `configs of ${name === '' ? 'all brokers' : `${type} ${name}`}`, errorMessage)
     }
   })
 }

@@ -37,9 +37,7 @@ export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
   const timeoutMs = cluster.requestTimeoutMs
   return retrying(cluster, { timeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
-    const lists = await Promise.all(
-      nodes.map(async (node) => groupsOfNode(await cluster.connectionTo(node), node.id)),
-    )
+    const lists = await Promise.all(nodes.map(async (node) => groupsOfNode(await cluster.connectionTo(node), node.id)))
     if (!isComplete(lists)) {
       throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'some groups have no coordinator')
     }
@@ -67,10 +65,7 @@ export async function describeGroup(
 }
 
 /** Undefined if there is no such group. */
-export async function findGroup(
-  cluster: Cluster,
-  groupId: string,
-): Promise<DescribedGroup | undefined> {
+export async function findGroup(cluster: Cluster, groupId: string): Promise<DescribedGroup | undefined> {
   try {
     const group = await describeGroup(cluster, groupId)
     return group.state === 'Dead' ? undefined : group
@@ -149,10 +144,9 @@ export function partitionsWithoutCommit(
   const topics = new Set([...byName.keys(), ...assigned.map(({ topic }) => topic)])
   return [...topics].flatMap((topic) => {
     const known = new Set(byName.get(topic)?.map(({ partition }) => partition))
-    return Array.from({ length: partitionCount(topic) }, (_, partition) => ({
-      topic,
-      partition,
-    })).filter(({ partition }) => !known.has(partition))
+    return Array.from({ length: partitionCount(topic) }, (_, partition) => ({ topic, partition })).filter(
+      ({ partition }) => !known.has(partition),
+    )
   })
 }
 
@@ -172,16 +166,11 @@ export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgr
 }
 
 /** Those that there are still. */
-export async function existingOf<T extends TopicPartition>(
-  cluster: Cluster,
-  partitions: readonly T[],
-): Promise<T[]> {
+export async function existingOf<T extends TopicPartition>(cluster: Cluster, partitions: readonly T[]): Promise<T[]> {
   await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
     cluster.refresh([...new Set(partitions.map(({ topic }) => topic))]),
   )
-  return partitions.filter(
-    ({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0),
-  )
+  return partitions.filter(({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0))
 }
 
 /** In the order of topic names (by code unit), then of partitions. */

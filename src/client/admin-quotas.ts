@@ -37,15 +37,8 @@ export async function alterQuotas(
     const { entries } = await connection.request(alterClientQuotas, () => ({
       entries: [
         {
-          entity: Object.entries(entity).map(([entityType, entityName]) => ({
-            entityType,
-            entityName,
-          })),
-          ops: Object.entries(changes).map(([key, value]) => ({
-            key,
-            value: value ?? 0,
-            remove: value === null,
-          })),
+          entity: Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName })),
+          ops: Object.entries(changes).map(([key, value]) => ({ key, value: value ?? 0, remove: value === null })),
         },
       ],
       validateOnly: false,

@@ -18,10 +18,7 @@ export async function reassignPartitions(
   topic: string,
   targets: readonly PartitionTarget[],
 ): Promise<void> {
-  const partitions = targets.map(({ partition, replicas }) => ({
-    partitionIndex: partition,
-    replicas,
-  }))
+  const partitions = targets.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas }))
   await atController(cluster, true, async (connection) => {
     const response = await connection.request(alterPartitionReassignments, () => ({
       timeoutMs: cluster.requestTimeoutMs,
@@ -35,9 +32,7 @@ export async function reassignPartitions(
 }
 
 /** The targets of the partitions that are being reassigned, by topic. */
-export function listReassignments(
-  cluster: Cluster,
-): Promise<ReadonlyMap<string, readonly PartitionTarget[]>> {
+export function listReassignments(cluster: Cluster): Promise<ReadonlyMap<string, readonly PartitionTarget[]>> {
   return atController(cluster, true, async (connection) => {
     const response = await connection.request(listPartitionReassignments, () => ({
       timeoutMs: cluster.requestTimeoutMs,

@@ -17,8 +17,7 @@ import { repeatedChange } from './repeated-change.ts'
 import { retrying } from './retrying.ts'
 
 /** Why a node refuses DeleteRecords with POLICY_VIOLATION; that response has no message. */
-const COMPACTED =
-  'The topic is compacted; records can be deleted only if its cleanup.policy includes delete.'
+const COMPACTED = 'The topic is compacted; records can be deleted only if its cleanup.policy includes delete.'
 
 export interface NewTopic {
   readonly name: string
@@ -45,10 +44,7 @@ export async function listTopics(cluster: Cluster): Promise<TopicInfo[]> {
 }
 
 /** In the order asked. A missing topic is a KafkaError `UNKNOWN_TOPIC_OR_PARTITION` at once. */
-export async function describeTopics(
-  cluster: Cluster,
-  names: readonly string[],
-): Promise<TopicInfo[]> {
+export async function describeTopics(cluster: Cluster, names: readonly string[]): Promise<TopicInfo[]> {
   const timeoutMs = cluster.requestTimeoutMs
   const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh(names))
   return names.map((name) => {
@@ -108,8 +104,7 @@ async function foundAsCreated(
   )
   const { topicId, partitions: all } = found!
   const replicas = all[0]?.replicas.length ?? 0
-  const hasLayout =
-    [-1, all.length].includes(partitions) && [-1, replicas].includes(replicationFactor)
+  const hasLayout = [-1, all.length].includes(partitions) && [-1, replicas].includes(replicationFactor)
   if (!hasLayout || !(await hasConfigs(cluster, name, configs))) {
     throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `create topic ${name}`)
   }

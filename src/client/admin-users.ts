@@ -39,11 +39,7 @@ export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
 /** For every mechanism, whether the user is there or not. The password itself is not sent. Throws KafkaError, RequestError. */
 export async function setPassword(cluster: Cluster, name: string, password: string): Promise<void> {
   const upsertions = saltedForAll(password, (bytes) => cluster.env.random.bytes(bytes)).map(
-    ({ mechanism, ...salted }) => ({
-      name,
-      mechanism: SCRAM_MECHANISMS[mechanism].number,
-      ...salted,
-    }),
+    ({ mechanism, ...salted }) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...salted }),
   )
   await alter(cluster, name, { upsertions, deletions: [] })
 }
@@ -52,10 +48,7 @@ export async function setPassword(cluster: Cluster, name: string, password: stri
 export async function removeUser(cluster: Cluster, name: string): Promise<void> {
   const user = (await listUsers(cluster)).find((one) => one.name === name)
   if (user === undefined) throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, `user ${name}`)
-  const deletions = user.mechanisms.map((mechanism) => ({
-    name,
-    mechanism: SCRAM_MECHANISMS[mechanism].number,
-  }))
+  const deletions = user.mechanisms.map((mechanism) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number }))
   await alter(cluster, name, { upsertions: [], deletions })
 }
 

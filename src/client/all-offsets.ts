@@ -51,10 +51,7 @@ const NODE_SILENT_MS_MAX = 5_000
  * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes. With `requireStable`, an offset
  * that an open transaction may change is `UNSTABLE_OFFSET` (KIP-447).
  */
-export async function allCommitted(
-  cluster: Cluster,
-  options: OffsetsOptions = {},
-): Promise<CommittedOfGroup[]> {
+export async function allCommitted(cluster: Cluster, options: OffsetsOptions = {}): Promise<CommittedOfGroup[]> {
   const { nodes } = await cluster.refresh([])
   let failure: unknown
   const asked = nodes.map((node) =>
@@ -91,8 +88,7 @@ async function unlessSilent<T>(
     const found = await unlessSlow(timers, asked, Math.max(SILENT_MS / 10, leftMs))
     if (found !== undefined) return found
     // On a slow network the responses may queue behind a large fetch.
-    if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node))
-      return undefined
+    if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node)) return undefined
   }
 }
 
@@ -119,40 +115,26 @@ const isShareGroup = ({ type }: ListedGroup): boolean => type === 'share'
 
 /** Whoever may not describe the cluster is told of those groups alone that it may describe, and not that there are others. */
 async function checkSeesAll(connection: BrokerConnection): Promise<void> {
-  const { clusterAuthorizedOperations: allowed } = await connection.request(
-    describeCluster,
-    () => ({ includeClusterAuthorizedOperations: true }),
-  )
+  const { clusterAuthorizedOperations: allowed } = await connection.request(describeCluster, () => ({
+    includeClusterAuthorizedOperations: true,
+  }))
   if ((allowed & (1 << AclOperation.describe)) !== 0) return
-  throw new ClientError(
-    'refused',
-    'some groups may be hidden: this user needs the Describe ACL on the cluster',
-  )
+  throw new ClientError('refused', 'some groups may be hidden: this user needs the Describe ACL on the cluster')
 }
 
 /** Brokers before Kafka 3.0 take one group per request; those requests are pipelined. */
-async function fetchOffsets(
-  connection: BrokerConnection,
-  groupIds: readonly string[],
-  requireStable: boolean,
-) {
+async function fetchOffsets(connection: BrokerConnection, groupIds: readonly string[], requireStable: boolean) {
   const wanted = groupIds.map((groupId) => ({ groupId, topics: null }))
   if ((connection.versionOf(offsetFetch) ?? 0) < SEVERAL_SINCE) {
     return Promise.all(
       wanted.map(async (group) => {
-        const { topics, errorCode } = await connection.request(offsetFetch, () => ({
-          ...group,
-          requireStable,
-        }))
+        const { topics, errorCode } = await connection.request(offsetFetch, () => ({ ...group, requireStable }))
         return { groupId: group.groupId, topics, errorCode }
       }),
     )
   }
   const options = { versionMax: VERSION_MAX }
-  return [
-    ...(await connection.request(offsetFetch, () => ({ groups: wanted, requireStable }), options))
-      .groups,
-  ]
+  return [...(await connection.request(offsetFetch, () => ({ groups: wanted, requireStable }), options)).groups]
 }
 
 async function committedBy(

@@ -9,11 +9,7 @@ export function sleepBy(timers: Timers, delayMs: number): Promise<void> {
 }
 
 /** What the promise resolves to, or undefined where that takes longer. */
-export async function unlessSlow<T>(
-  timers: Timers,
-  promise: Promise<T>,
-  delayMs: number,
-): Promise<T | undefined> {
+export async function unlessSlow<T>(timers: Timers, promise: Promise<T>, delayMs: number): Promise<T | undefined> {
   const { promise: late, resolve } = Promise.withResolvers<undefined>()
   const timer = timers.after(delayMs, () => resolve(undefined))
   try {

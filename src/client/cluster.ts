@@ -8,12 +8,7 @@ import type { ResponseOf } from '../protocol/message.ts'
 import { Incarnations } from './incarnations.ts'
 import { unlessSlow, type ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
-import {
-  BrokerConnection,
-  CONNECTION_DEFAULTS,
-  format,
-  type ConnectionOptions,
-} from './connection.ts'
+import { BrokerConnection, CONNECTION_DEFAULTS, format, type ConnectionOptions } from './connection.ts'
 
 /** Past it, whoever can be asked something else is: others lead about a second after a leader has fallen silent. */
 export const SILENT_MS = 1_000
@@ -84,10 +79,7 @@ export class Cluster {
   #controllerId = -1
   #closed = false
 
-  constructor(
-    env: ClientEnv,
-    options: Partial<BootstrapOptions> & Pick<BootstrapOptions, 'bootstrap'>,
-  ) {
+  constructor(env: ClientEnv, options: Partial<BootstrapOptions> & Pick<BootstrapOptions, 'bootstrap'>) {
     this.env = env
     this.#options = { ...CONNECTION_DEFAULTS, ...options }
   }
@@ -256,9 +248,7 @@ export class Cluster {
     if (this.#controllerId === node.id) this.#controllerId = -1
     for (const [name, topic] of this.#topics) {
       if (!topic.partitions.some(({ leader }) => leader === node.id)) continue
-      const partitions = topic.partitions.map((one) =>
-        one.leader === node.id ? { ...one, leader: -1 } : one,
-      )
+      const partitions = topic.partitions.map((one) => (one.leader === node.id ? { ...one, leader: -1 } : one))
       this.#topics.set(name, { ...topic, partitions })
     }
   }
@@ -270,8 +260,7 @@ export class Cluster {
     if (current === undefined) return
     current.then(
       (other) => {
-        if (other === connection && this.#connections.get(key) === current)
-          this.#connections.delete(key)
+        if (other === connection && this.#connections.get(key) === current) this.#connections.delete(key)
       },
       () => undefined,
     )
@@ -283,20 +272,14 @@ export class Cluster {
   ): Promise<ClusterInfo> {
     const names = topics === 'all' ? null : topics.map((name) => ({ name }))
     const answer = await this.#askSomebody(options.homeFirst, (connection) =>
-      connection.request(metadata, () => ({
-        topics: names,
-        allowAutoTopicCreation: options.autoCreate === true,
-      })),
+      connection.request(metadata, () => ({ topics: names, allowAutoTopicCreation: options.autoCreate === true })),
     )
     throwIfError(answer.errorCode, 'metadata')
     return this.#take(answer, topics)
   }
 
   /** Where a node says nothing for a while another one is asked as well: it may be frozen, or cut off. */
-  async #askSomebody<T>(
-    homeFirst: boolean | undefined,
-    ask: (connection: BrokerConnection) => Promise<T>,
-  ): Promise<T> {
+  async #askSomebody<T>(homeFirst: boolean | undefined, ask: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     const asked: Promise<T>[] = []
     for (let i = 0; i <= ASKED_BESIDE_MAX; i++) {
       const connection = await this.anyConnection(homeFirst)
@@ -311,12 +294,7 @@ export class Cluster {
   }
 
   #take(answer: ResponseOf<typeof metadata>, asked: readonly string[] | 'all'): ClusterInfo {
-    const nodes = answer.brokers.map(({ nodeId, host, port, rack }) => ({
-      id: nodeId,
-      host,
-      port,
-      rack,
-    }))
+    const nodes = answer.brokers.map(({ nodeId, host, port, rack }) => ({ id: nodeId, host, port, rack }))
     this.#nodes.clear()
     for (const node of nodes) this.#nodes.set(node.id, node)
     this.#controllerId = answer.controllerId
@@ -336,9 +314,7 @@ export class Cluster {
     if (known === undefined || known.topicId !== topic.topicId) return topic
     const partitions = topic.partitions.map((partition, i) => {
       const before = known.partitions[i]
-      return before !== undefined &&
-        before.leaderEpoch > partition.leaderEpoch &&
-        this.#nodes.has(before.leader)
+      return before !== undefined && before.leaderEpoch > partition.leaderEpoch && this.#nodes.has(before.leader)
         ? before
         : partition
     })

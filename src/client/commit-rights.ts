@@ -18,19 +18,12 @@ const lacksRead = (operations: number): boolean =>
   operations !== NOT_REQUESTED && (operations & (1 << AclOperation.read)) === 0
 
 /** Throws the KafkaError that the commit would get, or RequestError. A broker that is too old to tell passes. */
-export function checkMayCommit(
-  cluster: Cluster,
-  groupId: string,
-  topics: readonly string[],
-): Promise<void> {
+export function checkMayCommit(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void> {
   const limits = { timeoutMs: cluster.requestTimeoutMs }
   return new Coordinator(cluster, groupId).call(limits, async (connection) => {
     const { groups } = await connection.request(
       describeGroups,
-      (version) => ({
-        groups: [groupId],
-        includeAuthorizedOperations: version >= OPERATIONS_SINCE.describeGroups,
-      }),
+      (version) => ({ groups: [groupId], includeAuthorizedOperations: version >= OPERATIONS_SINCE.describeGroups }),
       { versionMax: DESCRIBE_VERSION_MAX },
     )
     for (const { errorCode, authorizedOperations } of groups) {

@@ -19,12 +19,7 @@ async function connected(
 ): Promise<{ simulation: Simulation; connection: BrokerConnection; broker: FakeBroker }> {
   const simulation = new Simulation(1)
   const env = simulation.host('broker').boot()
-  const broker = new FakeBroker(env, {
-    ...ADDRESS,
-    topics: { t: 1 },
-    delayMs,
-    throttleMs: () => throttleMs,
-  })
+  const broker = new FakeBroker(env, { ...ADDRESS, topics: { t: 1 }, delayMs, throttleMs: () => throttleMs })
   await simulation.settle(broker.start())
   const options = { ...CONNECTION_DEFAULTS, requestTimeoutMs: 1000, inFlightMax }
   const opening = BrokerConnection.open(simulation.host('client').boot(), ADDRESS, options)
@@ -55,11 +50,7 @@ test('without an answer in time the connection ends: sent requests are lost, wai
   const { simulation, connection } = await connected(() => (slow ? 5000 : 0), 2)
   slow = true
   const faults = [1, 2, 3].map(() => fault(connection.request(metadata, ALL)))
-  assert.deepEqual(await simulation.settle(Promise.all(faults)), [
-    'timed-out',
-    'timed-out',
-    'not-sent',
-  ])
+  assert.deepEqual(await simulation.settle(Promise.all(faults)), ['timed-out', 'timed-out', 'not-sent'])
   assert.equal(connection.isClosed, true)
   assert.equal(await simulation.settle(fault(connection.request(metadata, ALL))), 'not-sent')
 })
@@ -79,17 +70,8 @@ test('an API that the broker does not have is refused before anything is sent', 
   const { simulation, connection, broker } = await connected(() => 0)
   assert.equal(connection.versionOf(joinGroup), undefined)
   assert.equal(connection.versionOf(metadata, 5), 5)
-  const body = {
-    groupId: 'g',
-    sessionTimeoutMs: 1,
-    memberId: '',
-    protocolType: 'consumer',
-    protocols: [],
-  }
-  assert.equal(
-    await simulation.settle(fault(connection.request(joinGroup, () => body))),
-    'unsupported',
-  )
+  const body = { groupId: 'g', sessionTimeoutMs: 1, memberId: '', protocolType: 'consumer', protocols: [] }
+  assert.equal(await simulation.settle(fault(connection.request(joinGroup, () => body))), 'unsupported')
   assert.equal(broker.requests.get(joinGroup.key), undefined)
 })
 

@@ -109,12 +109,7 @@ export class BrokerConnection {
   #closed: RequestError | undefined
   #onClosed: (() => void) | undefined
 
-  private constructor(
-    env: ClientEnv,
-    address: NetAddress,
-    options: ConnectionOptions,
-    connection: Connection,
-  ) {
+  private constructor(env: ClientEnv, address: NetAddress, options: ConnectionOptions, connection: Connection) {
     this.address = address
     this.#env = env
     this.#options = options
@@ -134,11 +129,7 @@ export class BrokerConnection {
    * Connects, learns the broker's versions and logs in. Throws RequestError, or ClientError where the login is refused; nothing else was
    * asked of the broker then.
    */
-  static async open(
-    env: ClientEnv,
-    address: NetAddress,
-    options: ConnectionOptions,
-  ): Promise<BrokerConnection> {
+  static async open(env: ClientEnv, address: NetAddress, options: ConnectionOptions): Promise<BrokerConnection> {
     let connection: Connection
     try {
       const { connectTimeoutMs: timeoutMs, tls } = options
@@ -243,8 +234,7 @@ export class BrokerConnection {
     let version = API_VERSIONS_VERSION
     let frame = await this.#exchange(apiVersions, version, CLIENT_SOFTWARE)
     // The error code is the first thing after the correlation id, in every version.
-    const refused =
-      frame.length >= 6 && frame[4] === 0 && frame[5] === ErrorCode.UNSUPPORTED_VERSION
+    const refused = frame.length >= 6 && frame[4] === 0 && frame[5] === ErrorCode.UNSUPPORTED_VERSION
     if (refused) {
       version = 0
       frame = await this.#exchange(apiVersions, version, {})
@@ -256,9 +246,7 @@ export class BrokerConnection {
     const levels = body.supportedFeatures.find(({ name }) => name === LEVEL_FEATURE)
     const unlisted = (levels?.maxVersion ?? 0) >= Level.LINK ? Object.values(LINK_API_KEYS) : []
     this.#versions = new Map<number, { min: number; max: number }>([
-      ...body.apiKeys.map(
-        (api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const,
-      ),
+      ...body.apiKeys.map((api) => [api.apiKey, { min: api.minVersion, max: api.maxVersion }] as const),
       ...unlisted.map(({ key }) => [key, { min: 0, max: 0 }] as const),
     ])
   }
@@ -400,11 +388,7 @@ export class BrokerConnection {
     }
     for (const frame of frames) {
       const oldest = this.#inFlight.shift()
-      if (
-        oldest === undefined ||
-        frame.length < 4 ||
-        peekCorrelationId(frame) !== oldest.correlationId
-      ) {
+      if (oldest === undefined || frame.length < 4 || peekCorrelationId(frame) !== oldest.correlationId) {
         if (oldest !== undefined) this.#inFlight.unshift(oldest)
         this.#end('received a response without a matching request', 'malformed')
         return
@@ -454,7 +438,5 @@ export class BrokerConnection {
 }
 
 export function format(address: NetAddress): string {
-  return address.host.includes(':')
-    ? `[${address.host}]:${address.port}`
-    : `${address.host}:${address.port}`
+  return address.host.includes(':') ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`
 }

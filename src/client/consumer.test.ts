@@ -21,11 +21,7 @@ const offsetsOf = (records: readonly ConsumedRecord[]): number[] => records.map(
 async function world(
   seed: number,
   delayMs?: () => number,
-): Promise<{
-  simulation: Simulation
-  cluster: Cluster
-  broker: FakeBroker
-}> {
+): Promise<{ simulation: Simulation; cluster: Cluster; broker: FakeBroker }> {
   const simulation = new Simulation(seed)
   const broker = new FakeBroker(simulation.host('broker').boot(), {
     host: 'broker',
@@ -42,9 +38,7 @@ async function world(
     broker.partition(TOPIC, 0).append(buildBatch(records, { codec: CODECS[i % 5] ?? 'none' }))
   }
   await simulation.settle(broker.start())
-  const cluster = new Cluster(simulation.host('client').boot(), {
-    bootstrap: [{ host: 'broker', port: 9092 }],
-  })
+  const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: [{ host: 'broker', port: 9092 }] })
   return { simulation, cluster, broker }
 }
 
@@ -65,8 +59,7 @@ async function consumeFrom(from: StartFrom, count: number): Promise<number[]> {
   return offsets
 }
 
-const range = (from: number, to: number): number[] =>
-  Array.from({ length: to - from }, (_, i) => from + i)
+const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i)
 
 test('it starts at the beginning, at an offset inside a batch, at a time, at the end', async () => {
   assert.deepEqual(await consumeFrom('beginning', 50), range(0, 50))
@@ -97,16 +90,13 @@ test('every record comes once and in order through cut connections', async () =>
     consumer.assign([0, 1].map((partition) => ({ topic: TOPIC, partition, from: 'beginning' })))
     for (let i = 0; i < 30; i++) {
       simulation.after(i * 40, () => {
-        broker
-          .partition(TOPIC, 1)
-          .append(buildBatch([{ key: null, value: text(`${i}`), timestampMs: i }]))
+        broker.partition(TOPIC, 1).append(buildBatch([{ key: null, value: text(`${i}`), timestampMs: i }]))
         simulation.network.reset('client', 'broker', 0.5)
       })
     }
     const seen: number[][] = [[], []]
     while ((seen[0]?.length ?? 0) < 50 || (seen[1]?.length ?? 0) < 30) {
-      for (const record of await simulation.settle(consumer.poll(100)))
-        seen[record.partition]?.push(record.offset)
+      for (const record of await simulation.settle(consumer.poll(100))) seen[record.partition]?.push(record.offset)
       assert.ok(simulation.nowMs < 60_000, `seed ${seed}: ${JSON.stringify(seen)}`)
     }
     assert.deepEqual(seen, [range(0, 50), range(0, 30)])
@@ -155,11 +145,7 @@ test('an offset that is not there fails, or is replaced, as asked', async () => 
   const strict = new Consumer(cluster)
   strict.assign([{ topic: TOPIC, partition: 0, from: { offset: 51 } }])
   await assert.rejects(simulation.settle(strict.poll(1000)), (error) => {
-    return (
-      error instanceof KafkaError &&
-      error.error === 'OFFSET_OUT_OF_RANGE' &&
-      /at 51/.test(error.message)
-    )
+    return error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE' && /at 51/.test(error.message)
   })
   strict.close()
   const lenient = new Consumer(cluster, { onOutOfRange: 'beginning' })
@@ -174,10 +160,7 @@ test('a new assignment forgets the old one; a closed consumer says so', async ()
   consumer.assign([{ topic: TOPIC, partition: 0, from: 'beginning' }])
   const waiting = consumer.poll(1000)
   consumer.assign([{ topic: TOPIC, partition: 0, from: { offset: 45 } }])
-  const records = [
-    ...(await simulation.settle(waiting)),
-    ...(await simulation.settle(consumer.poll(1000))),
-  ]
+  const records = [...(await simulation.settle(waiting)), ...(await simulation.settle(consumer.poll(1000)))]
   assert.deepEqual(offsetsOf(records).slice(0, 5), range(45, 50))
   consumer.close()
   await assert.rejects(consumer.poll(10), ClientError)

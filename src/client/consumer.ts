@@ -68,8 +68,7 @@ export class Consumer {
   /** Adds partitions, or moves assigned ones to another position. The others are not disturbed. */
   add(partitions: readonly Assigned[]): void {
     this.remove(partitions)
-    for (const partition of partitions)
-      this.#partitions.set(keyOf(partition), progressOf(partition))
+    for (const partition of partitions) this.#partitions.set(keyOf(partition), progressOf(partition))
   }
 
   remove(partitions: readonly TopicPartition[]): void {
@@ -212,11 +211,7 @@ export class Consumer {
     const answerMs = this.#options.fetchWaitMs
     const watched = { waiting: () => waiting, moved, answerMs }
     const unwatch = watchLeaders(this.#cluster, node, watched)
-    const wanted = partitions.map(({ topic, partition, position }) => ({
-      topic,
-      partition,
-      offset: position ?? 0,
-    }))
+    const wanted = partitions.map(({ topic, partition, position }) => ({ topic, partition, offset: position ?? 0 }))
     fetchFrom(this.#cluster, { node, lane: this.#lane }, wanted, this.#options).then(
       (answers) => {
         if (end()) this.#take(partitions, answers)

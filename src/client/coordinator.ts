@@ -20,12 +20,7 @@ export class Coordinator {
   #address: { nodeId: number; host: string; port: number } | undefined
 
   /** `lane`: of the caller's own, where its requests wait long. */
-  constructor(
-    cluster: Cluster,
-    key: string,
-    lane: RequestLane = 'main',
-    kind: keyof typeof KEY_TYPES = 'group',
-  ) {
+  constructor(cluster: Cluster, key: string, lane: RequestLane = 'main', kind: keyof typeof KEY_TYPES = 'group') {
     this.#cluster = cluster
     this.#key = key
     this.#kind = kind
@@ -59,8 +54,7 @@ export class Coordinator {
       }))
       for (const { key, errorCode, nodeId, host, port } of coordinators) {
         const group = some.get(key)
-        if (group !== undefined && errorCode === ErrorCode.NONE)
-          group.#address = { nodeId, host, port }
+        if (group !== undefined && errorCode === ErrorCode.NONE) group.#address = { nodeId, host, port }
       }
     }
   }
@@ -86,9 +80,7 @@ export class Coordinator {
     const connection = await this.#cluster.anyConnection()
     const keyType = KEY_TYPES[this.#kind]
     const answer = await connection.request(findCoordinator, (version) =>
-      version < BATCHED_SINCE
-        ? { key: this.#key, keyType }
-        : { coordinatorKeys: [this.#key], keyType },
+      version < BATCHED_SINCE ? { key: this.#key, keyType } : { coordinatorKeys: [this.#key], keyType },
     )
     const found = answer.coordinators[0] ?? answer
     throwIfError(found.errorCode, `coordinator of ${this.#kind} ${this.#key}`, found.errorMessage)
@@ -99,7 +91,5 @@ export class Coordinator {
 function isAboutCoordinator(error: unknown): boolean {
   if (error instanceof RequestError) return true
   if (!(error instanceof KafkaError)) return false
-  return (
-    error.code === ErrorCode.NOT_COORDINATOR || error.code === ErrorCode.COORDINATOR_NOT_AVAILABLE
-  )
+  return error.code === ErrorCode.NOT_COORDINATOR || error.code === ErrorCode.COORDINATOR_NOT_AVAILABLE
 }

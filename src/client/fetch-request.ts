@@ -3,13 +3,7 @@
 import { crc32c } from '../base/crc32c.ts'
 import type { NetAddress } from '../env/network.ts'
 import { fetch } from '../protocol/messages/fetch.ts'
-import {
-  ATTRIBUTES_AT,
-  crcAt,
-  isControlAt,
-  nextOffsetAt,
-  wholeBatchBytesAt,
-} from '../records/batch-header.ts'
+import { ATTRIBUTES_AT, crcAt, isControlAt, nextOffsetAt, wholeBatchBytesAt } from '../records/batch-header.ts'
 import { BadBatchError, recordsOf, type LogRecord } from '../records/read.ts'
 import { AbortedFilter, type AbortedStart } from './aborted-filter.ts'
 import { throwIfError } from './client-error.ts'
@@ -42,22 +36,11 @@ export async function fetchFrom(
 ): Promise<Map<string, FetchedPartition>> {
   const offsets = new Map(wanted.map((partition) => [keyOf(partition), partition.offset]))
   const partitions = new Map<string, FetchedPartition>()
-  const led = wanted.map((one) => ({
-    ...one,
-    leaderEpoch: cluster.leaderOf(one.topic, one.partition)?.epoch ?? -1,
-  }))
-  for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(
-    cluster,
-    at,
-    led,
-    options,
-  )) {
+  const led = wanted.map((one) => ({ ...one, leaderEpoch: cluster.leaderOf(one.topic, one.partition)?.epoch ?? -1 }))
+  for (const [key, { bytes, aborted, ...answer }] of await fetchBatches(cluster, at, led, options)) {
     const from = offsets.get(key) ?? 0
     const filter = new AbortedFilter(aborted)
-    partitions.set(key, {
-      ...answer,
-      ...recordsFrom(bytes, from, options.checkCrcs, Infinity, filter),
-    })
+    partitions.set(key, { ...answer, ...recordsFrom(bytes, from, options.checkCrcs, Infinity, filter) })
   }
   return partitions
 }

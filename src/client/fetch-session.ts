@@ -49,10 +49,7 @@ export interface SessionAnswer {
   readonly isThrottled: boolean
 }
 
-type FetchLimits = Pick<
-  ConsumerOptions,
-  'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'
->
+type FetchLimits = Pick<ConsumerOptions, 'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'>
 
 const ANSWER_GRACE_MS = 10_000
 const DIVERGENCE_SINCE = 12
@@ -79,10 +76,7 @@ export class FetchSession {
   }
 
   /** `places` by `placeKey`: all that are wanted from here on. One at a time. Throws KafkaError, RequestError. */
-  async fetch(
-    places: ReadonlyMap<string, FetchPlace>,
-    limits: FetchLimits,
-  ): Promise<SessionAnswer> {
+  async fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
     try {
       return await this.#fetch(places, limits)
     } catch (error) {
@@ -95,15 +89,10 @@ export class FetchSession {
     }
   }
 
-  async #fetch(
-    places: ReadonlyMap<string, FetchPlace>,
-    limits: FetchLimits,
-  ): Promise<SessionAnswer> {
+  async #fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
     const connection = await this.#cluster.connectionTo(this.#at.node, this.#at.lane)
     const all = [...places.values()]
-    const versionMax = all.some(({ topicId }) => topicId === ZERO_UUID)
-      ? TOPIC_IDS_SINCE - 1
-      : Infinity
+    const versionMax = all.some(({ topicId }) => topicId === ZERO_UUID) ? TOPIC_IDS_SINCE - 1 : Infinity
     const version = connection.versionOf(fetch, versionMax) ?? 0
     const isByName = version < TOPIC_IDS_SINCE
     if (version < DIVERGENCE_SINCE || (isByName && all.some(({ topic }) => topic === undefined))) {
@@ -181,17 +170,11 @@ function withTopicIds(
   places: ReadonlyMap<string, FetchPlace>,
 ): ResponseOf<typeof fetch> {
   const ids = new Map(Array.from(places.values(), ({ topic, topicId }) => [topic, topicId]))
-  const responses = answer.responses.map((one) => ({
-    ...one,
-    topicId: ids.get(one.topic) ?? one.topicId,
-  }))
+  const responses = answer.responses.map((one) => ({ ...one, topicId: ids.get(one.topic) ?? one.topicId }))
   return { ...answer, responses }
 }
 
-function fetchedOf(
-  { responses }: ResponseOf<typeof fetch>,
-  places: ReadonlyMap<string, FetchPlace>,
-): FetchedPlace[] {
+function fetchedOf({ responses }: ResponseOf<typeof fetch>, places: ReadonlyMap<string, FetchPlace>): FetchedPlace[] {
   const fetched: FetchedPlace[] = []
   for (const { topicId, topic, partitions } of responses) {
     for (const { partitionIndex, errorCode, highWatermark, records, ...more } of partitions) {

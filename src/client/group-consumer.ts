@@ -8,12 +8,7 @@ import type { Cluster } from './cluster.ts'
 import type { ConsumerOptions } from './consumer-options.ts'
 import { Consumer, type ConsumedRecord } from './consumer.ts'
 import { GroupMember, type GroupMemberOptions } from './group-member.ts'
-import {
-  commitOffsets,
-  fetchCommitted,
-  type CommittedOffset,
-  type OffsetCommitter,
-} from './group-offsets.ts'
+import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitter } from './group-offsets.ts'
 import { HeartbeatMember } from './heartbeat-member.ts'
 import type { Membership } from './membership.ts'
 import { keyOf, type TopicPartition } from './partition-offsets.ts'
@@ -71,10 +66,7 @@ export class GroupConsumer {
   ) {
     this.#cluster = cluster
     this.#options = { ...GROUP_CONSUMER_DEFAULTS, ...options }
-    this.#consumer = new Consumer(cluster, {
-      onOutOfRange: this.#options.startAt,
-      ...this.#options.consumer,
-    })
+    this.#consumer = new Consumer(cluster, { onOutOfRange: this.#options.startAt, ...this.#options.consumer })
     const wakeUp = (): void => this.#consumer.wakeUp()
     this.#member =
       this.#options.protocol === 'classic'
@@ -148,9 +140,7 @@ export class GroupConsumer {
 
   /** What `commit` would write now. */
   uncommitted(): CommittedOffset[] {
-    return this.#consumer
-      .consumed()
-      .filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
+    return this.#consumer.consumed().filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
   }
 
   /**
@@ -158,9 +148,7 @@ export class GroupConsumer {
    * elsewhere.
    */
   async commit(positions: readonly CommittedOffset[] = this.#consumer.consumed()): Promise<void> {
-    const changed = positions.filter(
-      (position) => this.#committed.get(keyOf(position)) !== position.offset,
-    )
+    const changed = positions.filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
     if (changed.length === 0) return
     const { groupId } = this.#options
     const { requestTimeoutMs, env } = this.#cluster

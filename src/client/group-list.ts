@@ -31,10 +31,7 @@ type Coverage = Pick<GroupsOfNode, 'led' | 'partitions' | 'isHidden'>
 const OFFSETS_TOPIC = '__consumer_offsets'
 
 /** Throws KafkaError while the node can't tell: it has just taken over, or lost its majority. */
-export async function groupsOfNode(
-  connection: BrokerConnection,
-  nodeId: number,
-): Promise<GroupsOfNode> {
+export async function groupsOfNode(connection: BrokerConnection, nodeId: number): Promise<GroupsOfNode> {
   const { value, ...coverage } = await whileLeading(connection, nodeId, OFFSETS_TOPIC, async () => {
     const { errorCode, groups } = await connection.request(listGroups, () => ({}))
     throwIfError(errorCode, `groups of node ${nodeId}`)
@@ -61,9 +58,7 @@ export async function whileLeading<T>(
   const before = await epochsLed(connection, nodeId, topic)
   const value = await ask()
   const after = await epochsLed(connection, nodeId, topic)
-  const led = [...after.epochs].filter(
-    ([partition, epoch]) => before.epochs.get(partition) === epoch,
-  )
+  const led = [...after.epochs].filter(([partition, epoch]) => before.epochs.get(partition) === epoch)
   return {
     value,
     led: new Set(led.map(([partition]) => partition)),
@@ -82,11 +77,7 @@ async function epochsLed(
   connection: BrokerConnection,
   nodeId: number,
   topic: string,
-): Promise<{
-  readonly epochs: ReadonlyMap<number, number>
-  readonly partitions: number
-  readonly isHidden: boolean
-}> {
+): Promise<{ readonly epochs: ReadonlyMap<number, number>; readonly partitions: number; readonly isHidden: boolean }> {
   const { topics } = await connection.request(metadata, () => ({
     topics: [{ name: topic }],
     allowAutoTopicCreation: false,

@@ -8,10 +8,7 @@ import { heartbeat } from '../protocol/messages/heartbeat.ts'
 import { joinGroup } from '../protocol/messages/join-group.ts'
 import { leaveGroup } from '../protocol/messages/leave-group.ts'
 import { syncGroup } from '../protocol/messages/sync-group.ts'
-import {
-  consumerProtocolAssignment,
-  consumerProtocolSubscription,
-} from '../protocol/persisted/consumer-protocol.ts'
+import { consumerProtocolAssignment, consumerProtocolSubscription } from '../protocol/persisted/consumer-protocol.ts'
 import { isTransient, KafkaError, throwIfError } from './client-error.ts'
 import type { Cluster, RequestLane } from './cluster.ts'
 import { Coordinator } from './coordinator.ts'
@@ -183,9 +180,7 @@ export class GroupMember implements Membership {
     )
     throwIfError(answer.errorCode, `sync group ${groupId}`)
     if (answer.assignment.length === 0) return []
-    const { value } = decodeVersioned(consumerProtocolAssignment, answer.assignment, {
-      newerAs: 'last',
-    })
+    const { value } = decodeVersioned(consumerProtocolAssignment, answer.assignment, { newerAs: 'last' })
     return value.assignedPartitions.flatMap(({ topic, partitions }) =>
       partitions.map((partition) => ({ topic, partition })),
     )
@@ -205,9 +200,7 @@ export class GroupMember implements Membership {
     }
     return [...assignRanges(members, counts)].map(([memberId, assignedPartitions]) => ({
       memberId,
-      assignment: encodeVersioned(consumerProtocolAssignment, PROTOCOL_VERSION, {
-        assignedPartitions,
-      }),
+      assignment: encodeVersioned(consumerProtocolAssignment, PROTOCOL_VERSION, { assignedPartitions }),
     }))
   }
 

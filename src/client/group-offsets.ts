@@ -42,17 +42,12 @@ export function fetchCommitted(
   const topics =
     partitions === null
       ? null
-      : byTopic(partitions).map(([name, list]) => ({
-          name,
-          partitionIndexes: list.map(({ partition }) => partition),
-        }))
+      : byTopic(partitions).map(([name, list]) => ({ name, partitionIndexes: list.map(({ partition }) => partition) }))
   return coordinator.call({ timeoutMs, final: 'UNSTABLE_OFFSET_COMMIT' }, async (connection) => {
     const answer = await connection.request(
       offsetFetch,
       (version) => ({
-        ...(version < FETCH_BATCHED_SINCE
-          ? { groupId, topics }
-          : { groups: [{ groupId, topics }] }),
+        ...(version < FETCH_BATCHED_SINCE ? { groupId, topics } : { groups: [{ groupId, topics }] }),
         requireStable: requireStable && version >= REQUIRE_STABLE_SINCE,
       }),
       { versionMax: VERSION_MAX },
@@ -64,12 +59,7 @@ export function fetchCommitted(
       for (const { partitionIndex, committedOffset, metadata, errorCode } of found) {
         throwIfError(errorCode, `offset of group ${groupId} in ${name}-${partitionIndex}`)
         if (committedOffset < 0) continue
-        committed.push({
-          topic: name,
-          partition: partitionIndex,
-          offset: committedOffset,
-          metadata,
-        })
+        committed.push({ topic: name, partition: partitionIndex, offset: committedOffset, metadata })
       }
     }
     return committed
@@ -91,9 +81,7 @@ export function commitOffsets(
         groupId,
         generationIdOrMemberEpoch: committer.generationId,
         memberId: committer.memberId,
-        ...(committer.groupInstanceId === null
-          ? {}
-          : { groupInstanceId: committer.groupInstanceId }),
+        ...(committer.groupInstanceId === null ? {} : { groupInstanceId: committer.groupInstanceId }),
         topics: byTopic(offsets).map(([name, list]) => ({
           name,
           partitions: list.map(({ partition, offset, metadata = '' }) => ({

@@ -133,10 +133,7 @@ export class HeartbeatMember implements Membership {
     this.#epoch = Epoch.JOIN
     this.#assigned = []
     this.#owned = this.#target = []
-    const limits = {
-      timeoutMs: this.#options.rebalanceTimeoutMs,
-      isCancelled: () => this.#isStopped,
-    }
+    const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, isCancelled: () => this.#isStopped }
     await this.coordinator.call(limits, (connection) => this.#beat(connection))
     if (this.#isStopped) throw new ClientError('closed', 'the consumer is closed')
     this.#isMember = true
@@ -194,9 +191,7 @@ export class HeartbeatMember implements Membership {
   #updateTarget(): void {
     const target = this.#assigned.flatMap(({ topicId, partitions }) => {
       const topic = this.#topicNames.get(topicId)
-      return topic === undefined
-        ? []
-        : partitions.map((partition) => ({ topic, topicId, partition }))
+      return topic === undefined ? [] : partitions.map((partition) => ({ topic, topicId, partition }))
     })
     if (isSameAssignment(target, this.#target)) return
     this.#target = target

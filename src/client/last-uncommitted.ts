@@ -53,17 +53,13 @@ async function recordOffsetsIn(
   const { clock } = cluster.env
   const ends = new Map(tails.map((tail) => [keyOf(tail), tail.end]))
   const offsets = new Map(tails.map((tail): [string, number[]] => [keyOf(tail), []]))
-  const consumer = new Consumer(cluster, {
-    isolation: 'read_uncommitted',
-    onOutOfRange: 'beginning',
-  })
+  const consumer = new Consumer(cluster, { isolation: 'read_uncommitted', onOutOfRange: 'beginning' })
   consumer.assign(tails.map((tail) => ({ ...tail, from: { offset: tail.from } })))
   try {
     for (let progressMs = clock.monotonicMs(); consumer.assignment.length > 0;) {
       const records = await consumer.poll(POLL_MS)
       for (const record of records) {
-        if (record.offset < ends.get(keyOf(record))!)
-          offsets.get(keyOf(record))!.push(record.offset)
+        if (record.offset < ends.get(keyOf(record))!) offsets.get(keyOf(record))!.push(record.offset)
       }
       const done = consumer.consumed().filter((at) => at.offset >= ends.get(keyOf(at))!)
       consumer.remove(done)

@@ -22,8 +22,7 @@ export function watchLeaders<Waiting extends TopicPartition>(
     readonly answerMs?: number
   },
 ): () => void {
-  const epochOf = ({ topic, partition }: TopicPartition): number =>
-    cluster.leaderOf(topic, partition)?.epoch ?? -1
+  const epochOf = ({ topic, partition }: TopicPartition): number => cluster.leaderOf(topic, partition)?.epoch ?? -1
   const epochs = new Map([...waiting()].map((one) => [one, epochOf(one)]))
   let over = false
   let timer = cluster.env.timers.after(answerMs + SILENT_MS, look)

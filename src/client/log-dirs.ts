@@ -27,10 +27,7 @@ export function sizesOf(
     for (const [node, led] of await byLeader(cluster, partitions)) {
       const connection = await cluster.connectionTo(node)
       const answer = await connection.request(describeLogDirs, () => ({
-        topics: byTopic(led).map(([topic, some]) => ({
-          topic,
-          partitions: some.map(({ partition }) => partition),
-        })),
+        topics: byTopic(led).map(([topic, some]) => ({ topic, partitions: some.map(({ partition }) => partition) })),
       }))
       throwIfError(answer.errorCode, 'sizes of partitions')
       for (const { errorCode, topics } of answer.results) {

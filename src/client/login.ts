@@ -41,31 +41,21 @@ type SaslConnection = Pick<BrokerConnection, 'request' | 'versionOf'>
  * Returns the session's lifetime in ms, or 0 if it has no limit (KIP-368). Throws ClientError `refused` where the broker rejects the
  * credentials, RequestError where it does not respond.
  */
-export async function logIn(
-  connection: SaslConnection,
-  login: ClientLogin,
-  random: Random,
-): Promise<number> {
+export async function logIn(connection: SaslConnection, login: ClientLogin, random: Random): Promise<number> {
   await handshake(connection, login.mechanism)
   let lifetimeMs = 0
   const exchange = async (message: Uint8Array | string): Promise<string> => {
-    const answer = await connection.request(saslAuthenticate, () => ({
-      authBytes: Buffer.from(message),
-    }))
+    const answer = await connection.request(saslAuthenticate, () => ({ authBytes: Buffer.from(message) }))
     lifetimeMs = answer.sessionLifetimeMs
     if (answer.errorCode === ErrorCode.NONE) return utf8(answer.authBytes) ?? ''
     const who = login.mechanism === 'OAUTHBEARER' ? 'the OAuth token' : `user ${login.user}`
-    throw new ClientError(
-      'refused',
-      `${who}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`,
-    )
+    throw new ClientError('refused', `${who}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`)
   }
   if (login.mechanism === 'OAUTHBEARER') {
     const parts = ['n,,', `auth=Bearer ${await login.token()}`, ...login.extensions, '', '']
     // RFC 7628: the server responds to an invalid token with a challenge that gives the reason.
     const reason = await exchange(parts.join('\u0001'))
-    if (reason !== '')
-      throw new ClientError('refused', `the broker rejects the OAuth token: ${reason}`)
+    if (reason !== '') throw new ClientError('refused', `the broker rejects the OAuth token: ${reason}`)
   } else if (login.mechanism === 'PLAIN') {
     await exchange(plainToken(login))
   } else {
@@ -81,10 +71,7 @@ export async function logIn(
 
 async function handshake(connection: SaslConnection, mechanism: string): Promise<void> {
   if (connection.versionOf(saslHandshake) !== 1) {
-    throw new ClientError(
-      'refused',
-      'the broker does not support SaslHandshake version 1, which this client needs',
-    )
+    throw new ClientError('refused', 'the broker does not support SaslHandshake version 1, which this client needs')
   }
   const { errorCode, mechanisms } = await connection.request(saslHandshake, () => ({ mechanism }))
   if (errorCode === ErrorCode.UNSUPPORTED_SASL_MECHANISM) {
@@ -92,10 +79,7 @@ async function handshake(connection: SaslConnection, mechanism: string): Promise
     throw new ClientError('refused', text)
   }
   if (errorCode === ErrorCode.ILLEGAL_SASL_STATE) {
-    throw new ClientError(
-      'refused',
-      'this listener does not use SASL; connect with security.protocol=PLAINTEXT or SSL',
-    )
+    throw new ClientError('refused', 'this listener does not use SASL; connect with security.protocol=PLAINTEXT or SSL')
   }
   if (errorCode !== ErrorCode.NONE) throw new ClientError('refused', errorMessage(errorCode))
 }

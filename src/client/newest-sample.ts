@@ -16,11 +16,7 @@ const POLL_MS = 500
  * From one partition. Empty if the topic is missing or empty, or if the user may not read it, which is asked first so that no denial is
  * logged. Throws as `findOffsets`.
  */
-export async function sampleOfNewest(
-  cluster: Cluster,
-  topic: string,
-  timeoutMs: number,
-): Promise<ConsumedRecord[]> {
+export async function sampleOfNewest(cluster: Cluster, topic: string, timeoutMs: number): Promise<ConsumedRecord[]> {
   const { topics } = await (
     await cluster.anyConnection()
   ).request(metadata, () => ({

@@ -20,18 +20,9 @@ test('connections share a token for half its life, and no failure is remembered'
   }
   const token = grantedTokens(
     { clock: { monotonicMs: () => nowMs } as Clock, http: { send } },
-    {
-      url: 'https://id/token',
-      clientId: 'a',
-      clientSecret: 'b',
-      scope: 'x&y',
-      authorities: undefined,
-    },
+    { url: 'https://id/token', clientId: 'a', clientSecret: 'b', scope: 'x&y', authorities: undefined },
   )
-  assert.deepEqual(
-    [...(await Promise.all([token(), token()])), await token()],
-    ['one', 'one', 'one'],
-  )
+  assert.deepEqual([...(await Promise.all([token(), token()])), await token()], ['one', 'one', 'one'])
   assert.equal(requests[0]?.body, 'grant_type=client_credentials&scope=x%26y')
   assert.equal(requests[0]?.headers?.['authorization'], 'Basic YTpi')
   nowMs = 5000

@@ -94,8 +94,6 @@ export function unsecuredTokens(clock: Clock, claims: object, lifetimeS: number)
   return async () => {
     const iat = Math.floor(clock.nowMs() / 1000)
     const parts = [{ alg: 'none' }, { ...claims, iat, exp: iat + lifetimeS }]
-    return parts
-      .map((part) => `${Buffer.from(JSON.stringify(part)).toString('base64url')}.`)
-      .join('')
+    return parts.map((part) => `${Buffer.from(JSON.stringify(part)).toString('base64url')}.`).join('')
   }
 }

@@ -14,11 +14,7 @@ export interface TopicPartition {
 }
 
 /** Where to start: the log start, the high watermark, an offset, or the first record at or after a time. */
-export type StartFrom =
-  | 'beginning'
-  | 'end'
-  | { readonly offset: number }
-  | { readonly timestampMs: number }
+export type StartFrom = 'beginning' | 'end' | { readonly offset: number } | { readonly timestampMs: number }
 
 export interface FoundOffset extends TopicPartition {
   /** -1: no record is at or after the time. */
@@ -61,12 +57,7 @@ export async function findOffsets(
   await retrying(cluster, { timeoutMs }, async (progressed) => {
     const missing = partitions
       .filter((wanted) => !found.has(keyOf(wanted)))
-      .map(({ topic, partition, at, lagFrom }) => ({
-        topic,
-        partition,
-        timestamp: timestampOf(at),
-        lagFrom,
-      }))
+      .map(({ topic, partition, at, lagFrom }) => ({ topic, partition, timestamp: timestampOf(at), lagFrom }))
     const refused: (TopicPartition & { readonly errorCode: number })[] = []
     const asked = [...(await byLeader(cluster, missing))].map(async ([node, wanted]) => {
       for (const answer of await askOffsets(cluster, node, wanted, isolation)) {
@@ -82,8 +73,7 @@ export async function findOffsets(
     if (refused.length > 0) await cluster.refresh([...new Set(refused.map(({ topic }) => topic))])
     await Promise.all(asked)
     const [first] = refused
-    if (first !== undefined)
-      throw new KafkaError(first.errorCode, `offset of ${first.topic}-${first.partition}`)
+    if (first !== undefined) throw new KafkaError(first.errorCode, `offset of ${first.topic}-${first.partition}`)
   })
   return partitions.map((wanted) => {
     const offset = found.get(keyOf(wanted))

@@ -141,8 +141,7 @@ export class ProduceSender {
     }
     if (this.#options.acks === 0) {
       await connection.send(produce, body, limits)
-      for (const batch of batches)
-        settle(batch, { kind: 'written', baseOffset: -1, logAppendTimeMs: -1 })
+      for (const batch of batches) settle(batch, { kind: 'written', baseOffset: -1, logAppendTimeMs: -1 })
       return
     }
     const answer = await connection.request(produce, body, limits)
@@ -166,9 +165,7 @@ export class ProduceSender {
 
   /** By name; zero where it is not known. */
   #topicIds(batches: readonly ProduceBatch[]): ReadonlyMap<string, string> {
-    return new Map(
-      batches.map(({ topic }) => [topic, this.#cluster.topic(topic)?.topicId ?? ZERO_UUID]),
-    )
+    return new Map(batches.map(({ topic }) => [topic, this.#cluster.topic(topic)?.topicId ?? ZERO_UUID]))
   }
 
   #failed(batches: readonly ProduceBatch[], error: unknown, settle: Settle): void {
@@ -205,10 +202,7 @@ interface TopicData {
   readonly partitionData: { readonly index: number; readonly records: Uint8Array }[]
 }
 
-function topicData(
-  batches: readonly ProduceBatch[],
-  ids: ReadonlyMap<string, string>,
-): TopicData[] {
+function topicData(batches: readonly ProduceBatch[], ids: ReadonlyMap<string, string>): TopicData[] {
   const topics = new Map<string, { index: number; records: Uint8Array }[]>()
   for (const batch of batches) {
     const partition = { index: batch.partition, records: batch.sealedBytes }
@@ -216,11 +210,7 @@ function topicData(
     if (list === undefined) topics.set(batch.topic, [partition])
     else list.push(partition)
   }
-  return [...topics].map(([name, partitionData]) => ({
-    name,
-    topicId: ids.get(name) ?? ZERO_UUID,
-    partitionData,
-  }))
+  return [...topics].map(([name, partitionData]) => ({ name, topicId: ids.get(name) ?? ZERO_UUID, partitionData }))
 }
 
 function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined): SendOutcome {
@@ -235,11 +225,7 @@ function outcomeOf(batch: ProduceBatch, answer: PartitionAnswer | undefined): Se
   switch (verdict.kind) {
     case 'written': {
       const { baseOffset, logAppendTimeMs } = answer
-      return {
-        kind: 'written',
-        baseOffset: answer.errorCode === 0 ? baseOffset : -1,
-        logAppendTimeMs,
-      }
+      return { kind: 'written', baseOffset: answer.errorCode === 0 ? baseOffset : -1, logAppendTimeMs }
     }
     case 'retry':
       return { ...verdict, message }

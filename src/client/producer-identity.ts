@@ -27,10 +27,7 @@ export class IdentitySource {
   constructor(cluster: Cluster, options: ProducerOptions, events: IdentityEvents) {
     this.#cluster = cluster
     this.#events = events
-    this.#backoff = new Backoff(cluster.env, {
-      firstMs: options.retryBackoffMs,
-      maxMs: options.retryBackoffMaxMs,
-    })
+    this.#backoff = new Backoff(cluster.env, { firstMs: options.retryBackoffMs, maxMs: options.retryBackoffMaxMs })
   }
 
   /** The identity to stamp batches with; undefined while there is none, which is then asked for. */

@@ -130,13 +130,7 @@ export class ProducerPlacement {
     const cause = this.#causes.get(topic) ?? 'no node responded'
     for (const item of list) {
       if (item.deadlineMs > nowMs) this.#place(item, asked)
-      else
-        item.reject(
-          new ProduceError(
-            'refused',
-            `timed out waiting for the metadata of topic ${topic}: ${cause}`,
-          ),
-        )
+      else item.reject(new ProduceError('refused', `timed out waiting for the metadata of topic ${topic}: ${cause}`))
     }
     if (!this.#waiting.has(topic)) this.#causes.delete(topic)
     this.#events.changed()

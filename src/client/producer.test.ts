@@ -41,19 +41,10 @@ async function world(seed: number, options: Partial<FakeBrokerOptions> = {}): Pr
 type Fate = { kind: 'acked'; offset: number } | { kind: 'refused' | 'unknown' }
 
 /** Sends `count` records in turn to two partitions, a few at a time; resolves with what the producer said of each. */
-async function sendAll(
-  producer: Producer,
-  chance: Prng,
-  simulation: Simulation,
-  count: number,
-): Promise<Fate[]> {
+async function sendAll(producer: Producer, chance: Prng, simulation: Simulation, count: number): Promise<Fate[]> {
   const fates: Promise<Fate>[] = []
   for (let i = 0; i < count; i++) {
-    fates.push(
-      producer
-        .send({ topic: TOPIC, partition: i % 2, key: null, value: text(`${i}`) })
-        .then(acked, failed),
-    )
+    fates.push(producer.send({ topic: TOPIC, partition: i % 2, key: null, value: text(`${i}`) }).then(acked, failed))
     if (chance.chance(0.2)) {
       await new Promise<void>((resolve) => simulation.after(chance.between(0, 30), resolve))
     }
@@ -80,10 +71,8 @@ function check(broker: FakeBroker, fates: readonly Fate[], seed: number): void {
     fates.forEach((fate, i) => {
       if (i % 2 !== partition) return
       const at = values.indexOf(i)
-      if (fate.kind === 'acked')
-        assert.equal(fate.offset, records[at]?.offset, `seed ${seed}: record ${i}`)
-      if (fate.kind === 'refused')
-        assert.equal(at, -1, `seed ${seed}: record ${i} was refused, but is there`)
+      if (fate.kind === 'acked') assert.equal(fate.offset, records[at]?.offset, `seed ${seed}: record ${i}`)
+      if (fate.kind === 'refused') assert.equal(at, -1, `seed ${seed}: record ${i} was refused, but is there`)
     })
   }
 }
@@ -99,8 +88,7 @@ function randomFault(chance: Prng): ProduceFault | undefined {
     ErrorCode.INVALID_RECORD,
   ]
   const code = codes[chance.below(codes.length)] ?? 0
-  const unsure =
-    code === ErrorCode.REQUEST_TIMED_OUT || code === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+  const unsure = code === ErrorCode.REQUEST_TIMED_OUT || code === ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
   if (chance.chance(0.3)) return { kind: 'cut', written }
   // A refusal that is none would be a broken broker.
   if (code === ErrorCode.INVALID_RECORD && !chance.chance(0.1)) return undefined
@@ -137,8 +125,7 @@ test('under any failures, what the producer says is what the log holds', async (
     producer.abort()
     cluster.close()
   }
-  for (const kind of ['acked', 'refused', 'unknown'])
-    assert.ok((kinds.get(kind) ?? 0) > 50, JSON.stringify([...kinds]))
+  for (const kind of ['acked', 'refused', 'unknown']) assert.ok((kinds.get(kind) ?? 0) > 50, JSON.stringify([...kinds]))
 })
 
 test('records of one turn share a batch; a batch is full at its size', async () => {
@@ -178,9 +165,7 @@ test('a topic that never turns up is refused in time, a partition that is not th
   assert.deepEqual(await simulation.settle(missing), { kind: 'refused' })
   assert.ok(simulation.nowMs - startMs < 4000)
   await simulation.settle(cluster.refresh([TOPIC]))
-  const beyond = producer
-    .send({ topic: TOPIC, partition: 9, key: null, value: null })
-    .then(acked, failed)
+  const beyond = producer.send({ topic: TOPIC, partition: 9, key: null, value: null }).then(acked, failed)
   assert.deepEqual(await simulation.settle(beyond), { kind: 'refused' })
 })
 
@@ -215,9 +200,7 @@ test('the buffer is bounded', async () => {
   const { simulation, cluster } = await world(5)
   const producer = new Producer(cluster, { bufferBytes: 10_000, lingerMs: 50 })
   const value = new Uint8Array(1000)
-  const sends = Array.from({ length: 12 }, () =>
-    producer.send({ topic: TOPIC, partition: 0, key: null, value }),
-  )
+  const sends = Array.from({ length: 12 }, () => producer.send({ topic: TOPIC, partition: 0, key: null, value }))
   const fates = Promise.all(sends.map((sent) => sent.then(acked, failed)))
   await simulation.settle(producer.whenRoom())
   const kinds = (await simulation.settle(fates)).map(({ kind }) => kind)
@@ -228,9 +211,7 @@ test('the buffer is bounded', async () => {
 test('acks=0 sends without waiting for an answer', async () => {
   const { simulation, broker, cluster } = await world(6)
   const producer = new Producer(cluster, { acks: 0 })
-  const produced = await simulation.settle(
-    producer.send({ topic: TOPIC, partition: 1, key: null, value: text('x') }),
-  )
+  const produced = await simulation.settle(producer.send({ topic: TOPIC, partition: 1, key: null, value: text('x') }))
   assert.equal(produced.offset, -1)
   await simulation.run({ untilMs: simulation.nowMs + 100 })
   assert.equal(broker.partition(TOPIC, 1).records().length, 1)
@@ -294,9 +275,7 @@ test('what a frozen leader does not answer goes to the next one, and is written 
 
 test('a broker that is away comes back, and what waited is written', async () => {
   const simulation = new Simulation(7)
-  const cluster = new Cluster(simulation.host('client').boot(), {
-    bootstrap: [{ host: 'broker', port: 9092 }],
-  })
+  const cluster = new Cluster(simulation.host('client').boot(), { bootstrap: [{ host: 'broker', port: 9092 }] })
   const producer = new Producer(cluster)
   simulation.host('broker')
   const sent = producer.send({ topic: TOPIC, partition: 0, key: null, value: text('late') })

@@ -13,11 +13,7 @@ import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
 import { ProducerBuffer } from './producer-buffer.ts'
 import { IdentitySource } from './producer-identity.ts'
-import {
-  PRODUCER_DEFAULTS,
-  type ProducerOptions,
-  type TransactionBinding,
-} from './producer-options.ts'
+import { PRODUCER_DEFAULTS, type ProducerOptions, type TransactionBinding } from './producer-options.ts'
 import { ProducerPlacement, type Pending, type ProducerRecord } from './producer-placement.ts'
 
 /** Bytes that a record takes beyond key, value and headers; an estimate for the buffer's bound. */
@@ -38,11 +34,7 @@ export class Producer {
   #flushing = 0
   #closed = false
 
-  constructor(
-    cluster: Cluster,
-    options: Partial<ProducerOptions> = {},
-    transaction?: TransactionBinding,
-  ) {
+  constructor(cluster: Cluster, options: Partial<ProducerOptions> = {}, transaction?: TransactionBinding) {
     const given = { ...PRODUCER_DEFAULTS, ...options }
     this.#options = { ...given, idempotent: given.idempotent && given.acks === 'all' }
     this.#cluster = cluster
@@ -80,12 +72,7 @@ export class Producer {
       }
       const bytes = recordBytes(record)
       if (!this.#buffer.take(bytes)) {
-        reject(
-          new ProduceError(
-            'refused',
-            `the producer's buffer of ${this.#options.bufferBytes} bytes is full`,
-          ),
-        )
+        reject(new ProduceError('refused', `the producer's buffer of ${this.#options.bufferBytes} bytes is full`))
         return
       }
       this.#placement.place({
@@ -223,10 +210,7 @@ export class Producer {
       queue.remove(batch)
       this.#identity.renounce(batch.identity)
       const why = batch.lastFault === undefined ? '' : `; last: ${batch.lastFault}`
-      batch.fail(
-        `not acknowledged in ${this.#options.deliveryTimeoutMs} ms${why}`,
-        'REQUEST_TIMED_OUT',
-      )
+      batch.fail(`not acknowledged in ${this.#options.deliveryTimeoutMs} ms${why}`, 'REQUEST_TIMED_OUT')
     }
   }
 
@@ -241,10 +225,7 @@ export class Producer {
     if (!this.#sender.hasRoom(batch)) return undefined
     this.#seal(batch)
     if (this.#options.idempotent) {
-      const identity =
-        this.#transaction === undefined
-          ? this.#identity.current()
-          : this.#transaction.identityFor(queue)
+      const identity = this.#transaction === undefined ? this.#identity.current() : this.#transaction.identityFor(queue)
       if (identity === undefined) return undefined
       if (!queue.isStamped(batch, identity) && !queue.stamp(batch, identity)) return undefined
     }
@@ -281,8 +262,7 @@ export class Producer {
         batch.uncertain ||= outcome.uncertain
         queue.remove(batch)
         this.#identity.renounce(batch.identity)
-        if (outcome.error === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.uncertain)
-          this.#split(queue, batch)
+        if (outcome.error === 'MESSAGE_TOO_LARGE' && batch.count > 1 && !batch.uncertain) this.#split(queue, batch)
         else batch.fail(outcome.message, outcome.error)
         break
     }
@@ -306,12 +286,7 @@ export class Producer {
    * right. Else it stands for nothing any more: the batch gets a new one, unless it may have been written under this
    * one. In a transaction it fails.
    */
-  #settleSequence(
-    queue: ProduceQueue,
-    batch: ProduceBatch,
-    message: string,
-    error: ErrorName,
-  ): void {
+  #settleSequence(queue: ProduceQueue, batch: ProduceBatch, message: string, error: ErrorName): void {
     if (queue.hasEarlier(batch)) {
       this.#retry(queue, batch)
       return
@@ -327,10 +302,7 @@ export class Producer {
 
   #retry(queue: ProduceQueue, batch: ProduceBatch): void {
     const factor = 2 ** Math.min(batch.attempts - 1, 10)
-    const backoffMs = Math.min(
-      this.#options.retryBackoffMs * factor,
-      this.#options.retryBackoffMaxMs,
-    )
+    const backoffMs = Math.min(this.#options.retryBackoffMs * factor, this.#options.retryBackoffMaxMs)
     const jitter = 0.8 + 0.4 * this.#cluster.env.random.float()
     queue.requeue(batch, this.#nowMs() + backoffMs * jitter)
   }

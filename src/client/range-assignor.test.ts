@@ -27,13 +27,10 @@ test('consecutive ranges, the first members get the rest', () => {
 
 test('every partition that someone subscribes to has one owner, who subscribes to it', () => {
   const topic = fc.constantFrom('t', 'u', 'v')
-  const members = fc.uniqueArray(
-    fc.record({ memberId: fc.string({ minLength: 1 }), topics: fc.uniqueArray(topic) }),
-    { selector: ({ memberId }) => memberId },
-  )
-  const counts = fc.uniqueArray(fc.tuple(topic, fc.integer({ min: 1, max: 20 })), {
-    selector: ([name]) => name,
+  const members = fc.uniqueArray(fc.record({ memberId: fc.string({ minLength: 1 }), topics: fc.uniqueArray(topic) }), {
+    selector: ({ memberId }) => memberId,
   })
+  const counts = fc.uniqueArray(fc.tuple(topic, fc.integer({ min: 1, max: 20 })), { selector: ([name]) => name })
   fc.assert(
     fc.property(members, counts, (all, sizes) => {
       const owners = new Map<string, string>()

@@ -4,11 +4,7 @@ import type { ErrorName } from '../protocol/error-codes.ts'
 import { KafkaError, RequestError } from './client-error.ts'
 
 /** Errors after which the change may still take effect. */
-const UNDECIDED: readonly ErrorName[] = [
-  'REQUEST_TIMED_OUT',
-  'NOT_COORDINATOR',
-  'COORDINATOR_NOT_AVAILABLE',
-]
+const UNDECIDED: readonly ErrorName[] = ['REQUEST_TIMED_OUT', 'NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE']
 
 /**
  * Wraps the attempts of one change. Once an attempt has ended with an unknown outcome, the error `doneIf` means that it took effect,

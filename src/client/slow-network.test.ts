@@ -65,9 +65,7 @@ test('a large request has the time that its upload takes', async () => {
 
 test('pipelined requests do not time out while earlier ones are answered', async () => {
   const { simulation, connection } = await slowWorld(1, () => 100)
-  const asked = Array.from({ length: 150 }, () =>
-    connection.request(metadata, () => ({ topics: [] })),
-  )
+  const asked = Array.from({ length: 150 }, () => connection.request(metadata, () => ({ topics: [] })))
   assert.equal((await simulation.settle(Promise.all(asked), WITHIN)).length, 150)
 })
 

@@ -38,8 +38,7 @@ test('an aborted transaction does not hide the records of a producer whose id ro
   const producerId = 2n ** 62n
   const filter = new AbortedFilter([{ producerId, firstOffset: 0 }])
   const records = [{ timestamp: 0n, key: 0, valueBytes: 0 }]
-  const batchOf = (id: bigint): Uint8Array =>
-    foreignBatch({ records, producerId: id, attributes: TRANSACTIONAL_BIT })
+  const batchOf = (id: bigint): Uint8Array => foreignBatch({ records, producerId: id, attributes: TRANSACTIONAL_BIT })
   assert.equal(filter.isAborted(batchOf(producerId + 1n), 0), false)
   assert.equal(filter.isAborted(batchOf(producerId), 0), true)
 })

@@ -194,10 +194,7 @@ async function askAsClient(simulation: Simulation, { cluster }: Member): Promise
   if (connection === undefined) return ''
   let heard = ''
   const { promise: closed, resolve } = Promise.withResolvers<void>()
-  connection.start({
-    onData: (chunk) => (heard += new TextDecoder().decode(chunk)),
-    onClose: () => resolve(),
-  })
+  connection.start({ onData: (chunk) => (heard += new TextDecoder().decode(chunk)), onClose: () => resolve() })
   await simulation.settle(closed)
   return heard
 }

@@ -23,13 +23,7 @@ import type { Encryption } from './transport/encryption.ts'
 import { StopOrder } from './stop-order.ts'
 import type { FrameNotes } from './transport/frames.ts'
 import type { EntryQueue } from './transport/send-queue.ts'
-import {
-  type Lane,
-  type NodeIdentity,
-  type PeerAddress,
-  type PeerState,
-  Transport,
-} from './transport/transport.ts'
+import { type Lane, type NodeIdentity, type PeerAddress, type PeerState, Transport } from './transport/transport.ts'
 
 export interface ClusterTiming {
   readonly heartbeatMs: number
@@ -340,9 +334,7 @@ export class ClusterNode {
    * led.
    */
   takesReplicas(node: NodeId): boolean {
-    return node === this.nodeId
-      ? !this.store.suspect
-      : this.#diskHealth?.isPeerTrusted(node) === true
+    return node === this.nodeId ? !this.store.suspect : this.#diskHealth?.isPeerTrusted(node) === true
   }
 
   mayLead(node: NodeId): boolean {
@@ -390,9 +382,7 @@ export class ClusterNode {
         return this.#formation?.receive(from, reader.rest())
       default:
         if (handlers.onFrame(from, kind, reader)) return
-        throw new ProtocolError(
-          `a peer sent a frame of the unexpected kind ${kind} on its ${lane} connection`,
-        )
+        throw new ProtocolError(`a peer sent a frame of the unexpected kind ${kind} on its ${lane} connection`)
     }
   }
 

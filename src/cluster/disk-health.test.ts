@@ -20,8 +20,7 @@ class Watched {
   readonly diskHealth = new DiskHealth({
     clock: this.time,
     timers: this.time,
-    flush: () =>
-      this.stalls ? new Promise<void>((resolve) => this.flushes.push(resolve)) : Promise.resolve(),
+    flush: () => (this.stalls ? new Promise<void>((resolve) => this.flushes.push(resolve)) : Promise.resolve()),
     isFull: () => this.full,
     isSuspect: () => this.suspect,
     onChanged: (fit) => this.trace.push(fit ? 'fit' : 'unfit'),

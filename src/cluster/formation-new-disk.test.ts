@@ -87,11 +87,7 @@ class Node {
   }
 
   /** What it says in answer, once everything that was begun is through. */
-  async hear(
-    from: number,
-    status: Partial<FormationStatus>,
-    directoryId = `d${from}`,
-  ): Promise<unknown[]> {
+  async hear(from: number, status: Partial<FormationStatus>, directoryId = `d${from}`): Promise<unknown[]> {
     this.said.length = 0
     const identity = { nodeId: asNodeId(from), directoryId, bootId: 'b' }
     this.formation.receive(identity, encodeStatus({ ...STATUS, ...status }))

@@ -13,10 +13,7 @@ export interface FormationStatus {
   /** Its directory held something that was lost, or it can't rule that out yet: no cluster is formed with it. */
   readonly lost: boolean
   /** Null: its directory is empty. */
-  readonly formed: {
-    readonly clusterId: string
-    readonly voters: readonly (readonly [number, string])[]
-  } | null
+  readonly formed: { readonly clusterId: string; readonly voters: readonly (readonly [number, string])[] } | null
   /** Its directory is formed, and all of its replicas that can be are whole (law R5). */
   readonly whole: boolean
   /** The directories that it knows to have taken the place of lost ones, durably. */
@@ -32,25 +29,18 @@ export function encodeStatus(status: FormationStatus): Uint8Array {
 }
 
 function invalidField(name: string): Error {
-  return new Error(
-    `a peer sent a malformed cluster formation message: its field "${name}" is invalid`,
-  )
+  return new Error(`a peer sent a malformed cluster formation message: its field "${name}" is invalid`)
 }
 
 /** Throws if `body` is not a valid status. */
 export function decodeStatus(body: Uint8Array): FormationStatus {
   if (body.length > STATUS_BYTES_MAX)
-    throw new Error(
-      `a peer sent a cluster formation message that is too large (${body.length} bytes)`,
-    )
+    throw new Error(`a peer sent a cluster formation message that is too large (${body.length} bytes)`)
   const value: unknown = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body))
-  if (!isRecord(value))
-    throw new Error('a peer sent a cluster formation message that is not a JSON object')
+  if (!isRecord(value)) throw new Error('a peer sent a cluster formation message that is not a JSON object')
   const { version, peers, formed, lost, whole, replaced, asks, members } = value
   if (version !== STATUS_VERSION)
-    throw new Error(
-      `a peer sent a cluster formation message of the unknown version ${String(version)}`,
-    )
+    throw new Error(`a peer sent a cluster formation message of the unknown version ${String(version)}`)
   if (typeof peers !== 'string') throw invalidField('peers')
   if (typeof lost !== 'boolean') throw invalidField('lost')
   if (typeof whole !== 'boolean') throw invalidField('whole')
@@ -79,10 +69,7 @@ function isPairs(value: unknown): value is [number, string][] {
     value.length > 0 &&
     value.every(
       (pair: unknown) =>
-        Array.isArray(pair) &&
-        pair.length === 2 &&
-        Number.isInteger(pair[0]) &&
-        typeof pair[1] === 'string',
+        Array.isArray(pair) && pair.length === 2 && Number.isInteger(pair[0]) && typeof pair[1] === 'string',
     )
   )
 }

@@ -7,11 +7,7 @@ import type { Logger, Timers } from '../env/env.ts'
 import { Formation, FormationError, type FormedCluster } from './formation.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
-const address = (id: number, host = 'localhost'): PeerAddress => ({
-  nodeId: asNodeId(id),
-  host,
-  port: 9192 + id,
-})
+const address = (id: number, host = 'localhost'): PeerAddress => ({ nodeId: asNodeId(id), host, port: 9192 + id })
 
 const addresses = (...ids: readonly number[]): PeerAddress[] => ids.map((id) => address(id))
 
@@ -37,11 +33,7 @@ class Founder {
   constructor(
     id: number,
     peers: readonly PeerAddress[],
-    {
-      directory = `d${id}`,
-      formed,
-      lost,
-    }: { directory?: string; formed?: FormedCluster; lost?: boolean } = {},
+    { directory = `d${id}`, formed, lost }: { directory?: string; formed?: FormedCluster; lost?: boolean } = {},
   ) {
     const nodeId = asNodeId(id)
     this.identity = { nodeId, directoryId: directory, bootId: `b${id}` }
@@ -55,8 +47,7 @@ class Founder {
     const log: Logger = {
       debug: () => {},
       info: () => {},
-      warn: (text: string, fields?: object) =>
-        void this.warnings.push(`${text} ${JSON.stringify(fields)}`),
+      warn: (text: string, fields?: object) => void this.warnings.push(`${text} ${JSON.stringify(fields)}`),
       error: () => {},
       child: () => log,
     }
@@ -65,11 +56,7 @@ class Founder {
       log,
       self: { nodeId, directoryId: directory, presentId: directory },
       store: {
-        replacedDirectories: {
-          all: [],
-          current: (voter) => voter,
-          accept: () => Promise.resolve(),
-        },
+        replacedDirectories: { all: [], current: (voter) => voter, accept: () => Promise.resolve() },
         takePlace: () => assert.fail('its directory is its own'),
       },
       isWhole: () => true,
@@ -144,10 +131,7 @@ function deliver(founders: readonly Founder[], { from, to, body }: Statement): v
 const voters = (...ids: readonly number[]): FormedCluster['voters'] =>
   ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
 
-const formed = (id: number): FormedCluster => ({
-  clusterId: `cluster-of-${id}`,
-  voters: voters(1, 2, 3),
-})
+const formed = (id: number): FormedCluster => ({ clusterId: `cluster-of-${id}`, voters: voters(1, 2, 3) })
 
 const three = (): [Founder, Founder, Founder] => {
   const list = addresses(3, 1, 2)
@@ -341,11 +325,7 @@ test('two formed nodes have nothing to tell each other', async () => {
     body: statement({ formed: { clusterId: 'x', voters: [[1, 'd1']] } }),
   })
   assert.deepEqual(second!.said, [])
-  deliver([second!], {
-    from: first!.identity,
-    to: second!.identity.nodeId,
-    body: statement({}),
-  })
+  deliver([second!], { from: first!.identity, to: second!.identity.nodeId, body: statement({}) })
   assert.equal(second!.said.length, 1)
 })
 
@@ -382,9 +362,7 @@ const WRONG: Readonly<Record<string, Uint8Array>> = {
   'formed by no pairs': statement({ formed: { clusterId: 'x', voters: [7] } }),
   'formed by threes': statement({ formed: { clusterId: 'x', voters: [[1, 'd1', 2]] } }),
   'formed by a fraction': statement({ formed: { clusterId: 'x', voters: [[1.5, 'd1']] } }),
-  'formed by what looks like a pair': statement({
-    formed: { clusterId: 'x', voters: [{ 0: 1, 1: 'd1', length: 2 }] },
-  }),
+  'formed by what looks like a pair': statement({ formed: { clusterId: 'x', voters: [{ 0: 1, 1: 'd1', length: 2 }] } }),
   'formed by no directory': statement({ formed: { clusterId: 'x', voters: [[1, 1]] } }),
   'perhaps whole': statement({ whole: 'perhaps' }),
   'replaced by a number': statement({ replaced: [7] }),

@@ -10,12 +10,7 @@ import { generationOf, isSuccessor, voterOf } from '../base/directory-id.ts'
 import type { Voter } from '../base/voter.ts'
 import type { Logger, Timer, Timers } from '../env/env.ts'
 import type { Store } from '../storage/store.ts'
-import {
-  decodeStatus,
-  encodeStatus,
-  type FormationStatus,
-  STATUS_VERSION,
-} from './formation-status.ts'
+import { decodeStatus, encodeStatus, type FormationStatus, STATUS_VERSION } from './formation-status.ts'
 import type { FoundingDelay } from './founding-delay.ts'
 import { isSameAddress, memberOf } from './membership/member-list.ts'
 import type { MemberTable } from './membership/membership.ts'
@@ -73,10 +68,7 @@ export class Formation {
   readonly #options: FormationOptions
   readonly #list: string
   /** What the peers' present processes said. */
-  readonly #said = new Map<
-    NodeId,
-    { readonly identity: NodeIdentity; readonly status: FormationStatus }
-  >()
+  readonly #said = new Map<NodeId, { readonly identity: NodeIdentity; readonly status: FormationStatus }>()
   #formed: FormedCluster | undefined
   #adopting = false
   #timer: Timer | undefined
@@ -150,9 +142,7 @@ export class Formation {
 
   get #others(): NodeId[] {
     const { self, peers, membership } = this.#options
-    return (membership?.list?.members ?? peers)
-      .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => nodeId !== self.nodeId)
+    return (membership?.list?.members ?? peers).map(({ nodeId }) => nodeId).filter((nodeId) => nodeId !== self.nodeId)
   }
 
   /** The directory id by which the cluster knows the node; undefined: it is no member. */
@@ -173,18 +163,12 @@ export class Formation {
     const isItsOwn = voter === undefined || voter === voterOf(as)
     if (!isSuccessor(as, directoryId) || !isItsOwn) return
     if (store.replacedDirectories.current(voterOf(as)) !== as) {
-      log.warn('a replacement disk is taking the place of a lost one', {
-        event: 'damage',
-        node: nodeId,
-      })
+      log.warn('a replacement disk is taking the place of a lost one', { event: 'damage', node: nodeId })
     }
     try {
       await store.replacedDirectories.accept([as])
     } catch (error) {
-      log.warn('the replacement disk of a node could not be recorded', {
-        node: nodeId,
-        error: String(error),
-      })
+      log.warn('the replacement disk of a node could not be recorded', { node: nodeId, error: String(error) })
       return
     }
     this.#sayTo(nodeId)
@@ -193,9 +177,7 @@ export class Formation {
   /** This directory was given up, and is here again. */
   #lookForSuccessor({ replaced }: FormationStatus): void {
     const { directoryId, presentId } = this.#options.self
-    const later = replaced.find(
-      (id) => voterOf(id) === directoryId && generationOf(id) > generationOf(presentId),
-    )
+    const later = replaced.find((id) => voterOf(id) === directoryId && generationOf(id) > generationOf(presentId))
     if (later !== undefined) this.#options.onReplaced(later)
   }
 
@@ -286,12 +268,9 @@ export class Formation {
       )
     }
     if (missing.length === 0 || this.#options.membership?.list !== undefined) return
-    this.#options.log.warn(
-      'the cluster is not formed yet: all nodes must be up for the first start',
-      {
-        missing: missing.join(', '),
-      },
-    )
+    this.#options.log.warn('the cluster is not formed yet: all nodes must be up for the first start', {
+      missing: missing.join(', '),
+    })
   }
 
   #consider(): void {

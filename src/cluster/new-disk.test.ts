@@ -56,9 +56,6 @@ test('it asks, and has the place once all know of it; also where it began before
   const some = step('old', knowing('old+1.new'), WHOLE)
   assert.deepEqual(some, asks('old+1.new', '3'))
   const all = step('old', knowing('old+1.new', 'x+1.y'), knowing('old+1.new'))
-  assert.deepEqual(all, {
-    ...{ kind: 'accepted', as: 'old+1.new' },
-    known: ['old+1.new', 'x+1.y', 'old+1.new'],
-  })
+  assert.deepEqual(all, { ...{ kind: 'accepted', as: 'old+1.new' }, known: ['old+1.new', 'x+1.y', 'old+1.new'] })
   assert.deepEqual(step('old+1.x', knowing('old+1.x'), WHOLE), asks('old+2.new', '2, 3'))
 })

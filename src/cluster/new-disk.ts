@@ -31,14 +31,7 @@ export interface NewDiskView {
   readonly others: ReadonlyMap<NodeId, FormationStatus | undefined>
 }
 
-export function newDiskStep({
-  nodeId,
-  own,
-  voter,
-  lost,
-  lossAccepted,
-  others,
-}: NewDiskView): NewDiskStep {
+export function newDiskStep({ nodeId, own, voter, lost, lossAccepted, others }: NewDiskView): NewDiskStep {
   const replaced = [...others.values()].flatMap((status) => status?.replaced ?? [])
   const present = replaced
     .filter((id) => voterOf(id) === voter)
@@ -72,9 +65,5 @@ export function newDiskStep({
   const unaware = [...others].filter(([, status]) => status?.replaced.includes(as) !== true)
   if (unaware.length === 0) return { kind: 'accepted', as, known: replaced }
   const nodes = unaware.map(([node]) => node).join(', ')
-  return {
-    kind: 'ask',
-    as,
-    why: `every other node must record the replacement; missing: ${nodes}`,
-  }
+  return { kind: 'ask', as, why: `every other node must record the replacement; missing: ${nodes}` }
 }

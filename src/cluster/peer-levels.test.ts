@@ -66,12 +66,7 @@ test('a later build may say more', async () => {
   one.answers.push(() => Promise.resolve(later))
   one.levels.peerUp(PEER)
   await settled()
-  assert.deepEqual(one.levels.of(PEER), {
-    levels: { min: 2, max: 7 },
-    version: '9',
-    knownSinceMs: 900,
-    lastCall: 0,
-  })
+  assert.deepEqual(one.levels.of(PEER), { levels: { min: 2, max: 7 }, version: '9', knownSinceMs: 900, lastCall: 0 })
 })
 
 test('a build that does not say for how long it has known its levels has known them since it was asked', async () => {

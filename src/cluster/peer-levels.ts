@@ -21,11 +21,7 @@ export interface BuildFacts {
 }
 
 /** A build that does not know the question. */
-const WITHOUT_LEVELS = {
-  levels: { min: Level.FIRST, max: Level.FIRST },
-  version: null,
-  lastCall: 0,
-}
+const WITHOUT_LEVELS = { levels: { min: Level.FIRST, max: Level.FIRST }, version: null, lastCall: 0 }
 
 const ANSWER_MS_MAX = 1_000
 const AGAIN_MS = 200
@@ -48,11 +44,7 @@ export interface PeerLevelsOptions {
   readonly clock: Clock
   readonly timers: Timers
   readonly calls: Pick<Rpc, 'handle' | 'call'>
-  readonly own: {
-    readonly levels: LevelRange
-    readonly version: string
-    readonly knownForMs: () => number
-  }
+  readonly own: { readonly levels: LevelRange; readonly version: string; readonly knownForMs: () => number }
 }
 
 export class PeerLevels {

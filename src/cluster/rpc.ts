@@ -77,9 +77,7 @@ export class Rpc {
         return
       }
       const timer = this.#timers.after(timeoutMs, () =>
-        this.#settle(id)?.reject(
-          new CallError(`node ${to} did not respond within ${timeoutMs} ms`),
-        ),
+        this.#settle(id)?.reject(new CallError(`node ${to} did not respond within ${timeoutMs} ms`)),
       )
       this.#pending.set(id, { to, timer, resolve, reject })
     })

@@ -44,8 +44,7 @@ class Nodes {
       },
       isUp: (peer) => !this.down.has(peer),
       bootIdOf: (peer) => (this.down.has(peer) ? undefined : `${this.boots.get(peer)}`),
-      lastCallOf: (peer) =>
-        this.lastCalls.has(peer) ? this.lastCalls.get(peer) : CallMethod.STOPPING,
+      lastCallOf: (peer) => (this.lastCalls.has(peer) ? this.lastCalls.get(peer) : CallMethod.STOPPING),
     })
     this.orders.set(id, order)
     for (const other of this.orders.values()) if (other !== order) other.peerUp(id)
@@ -146,9 +145,7 @@ test('what a process said counts until the next one runs there', async () => {
 })
 
 test('however messages cross, all that decide by what they know agree on one order', async () => {
-  const steps = fc.array(fc.tuple(fc.constantFrom('tell', 'ask', 'deliver'), fc.nat(100)), {
-    maxLength: 60,
-  })
+  const steps = fc.array(fc.tuple(fc.constantFrom('tell', 'ask', 'deliver'), fc.nat(100)), { maxLength: 60 })
   await fc.assert(
     fc.asyncProperty(steps, async (script) => {
       const nodes = new Nodes(4)
@@ -212,8 +209,5 @@ test('what nodes tell each other keeps its bytes', async () => {
   await order.exchange()
   order.leave()
   await order.exchange()
-  assert.deepEqual(sent, [
-    '0000' + '0000000000000008' + '00' + reaches,
-    '0000' + '0000000000000008' + '01' + reaches,
-  ])
+  assert.deepEqual(sent, ['0000' + '0000000000000008' + '00' + reaches, '0000' + '0000000000000008' + '01' + reaches])
 })

@@ -29,12 +29,7 @@ test('no ACL is written before every node can read it, nor beyond the limits', a
   assert.equal((await commands.createAccessRules([rule]))[0]?.errorCode, ErrorCode.NONE)
   assert.equal(state.accessRules.size, 1)
   const named = (resourceName: string) => ({ ...rule, resourceName })
-  const results = await commands.createAccessRules([
-    named('x'.repeat(1001)),
-    named('u'),
-    named('v'),
-    rule,
-  ])
+  const results = await commands.createAccessRules([named('x'.repeat(1001)), named('u'), named('v'), rule])
   const { INVALID_REQUEST, NONE, POLICY_VIOLATION } = ErrorCode
   assert.deepEqual(
     results.map(({ errorCode }) => errorCode),

@@ -42,14 +42,10 @@ export class AccessCommands {
     return this.#change(rules, true)
   }
 
-  async deleteAccessRules(
-    filters: readonly AccessRuleFilter[],
-  ): Promise<DeleteAccessRulesResult[]> {
+  async deleteAccessRules(filters: readonly AccessRuleFilter[]): Promise<DeleteAccessRulesResult[]> {
     const found = await this.#options.submit(({ accessRules }) => ({
       changes: [],
-      response: filters.map((filter) =>
-        filterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [],
-      ),
+      response: filters.map((filter) => (filterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [])),
     }))
     if (found.kind !== 'done') return refusals.deleteAccessRules(notDone(found), filters)
     const all = found.response.flat()
@@ -72,12 +68,8 @@ export class AccessCommands {
       weightOf: () => 1,
       refuse: refusals.createAccessRules,
       decide: async (some) => {
-        const outcome = await this.#options.submit((state) =>
-          decide(state, some, isThere, this.#options),
-        )
-        return outcome.kind === 'done'
-          ? outcome.response
-          : refusals.createAccessRules(notDone(outcome), some)
+        const outcome = await this.#options.submit((state) => decide(state, some, isThere, this.#options))
+        return outcome.kind === 'done' ? outcome.response : refusals.createAccessRules(notDone(outcome), some)
       },
     })
   }

@@ -62,20 +62,12 @@ test('to delete a config that is not known or not set is no error, and the other
   const rig = await openController()
   await createTopic(rig, {})
   const unset = (name: string) => ({ name, configOperation: ConfigOperation.delete, value: null })
-  const set = (name: string, value: string) => ({
-    name,
-    configOperation: ConfigOperation.set,
-    value,
-  })
+  const set = (name: string, value: string) => ({ name, configOperation: ConfigOperation.set, value })
   const results = await rig.controller.incrementalAlterConfigs([
     {
       resourceType: ResourceType.topic,
       resourceName: 'a',
-      configs: [
-        unset('confluent.tier.enable'),
-        unset('file.delete.delay.ms'),
-        set('retention.ms', '5'),
-      ],
+      configs: [unset('confluent.tier.enable'), unset('file.delete.delay.ms'), set('retention.ms', '5')],
     },
     {
       resourceType: ResourceType.broker,
@@ -87,10 +79,7 @@ test('to delete a config that is not known or not set is no error, and the other
     results.map(({ errorCode }) => errorCode),
     [0, 0],
   )
-  assert.deepEqual(
-    [...(rig.controller.image.topics.get('a')?.configs ?? [])],
-    [['retention.ms', '5']],
-  )
+  assert.deepEqual([...(rig.controller.image.topics.get('a')?.configs ?? [])], [['retention.ms', '5']])
   assert.equal(rig.controller.brokerConfigs()['log.cleaner.backoff.ms'], 7)
 })
 
@@ -104,9 +93,7 @@ test('broker configs that may change at run time give topics their defaults', as
   assert.equal(retention(), 1000)
   const all = { resourceType: ResourceType.broker, resourceName: '' }
   const set = (name: string, value: string) =>
-    rig.controller.incrementalAlterConfigs([
-      { ...all, configs: [{ name, configOperation: 0, value }] },
-    ])
+    rig.controller.incrementalAlterConfigs([{ ...all, configs: [{ name, configOperation: 0, value }] }])
   assert.equal((await set('log.retention.ms', '2000'))[0]?.errorCode, 0)
   assert.equal(retention(), 2000)
   assert.match((await set('num.partitions', '2'))[0]?.errorMessage ?? '', /while the broker runs/)
@@ -125,9 +112,7 @@ test('what older builds of the cluster could not read is written as they know it
     assert.equal(ofTopic(), written)
     const setOn = async (resourceType: number, resourceName: string, name: string) => {
       const configs = [{ name, configOperation: ConfigOperation.set, value: '-5' }]
-      const [set] = await controller.incrementalAlterConfigs([
-        { resourceType, resourceName, configs },
-      ])
+      const [set] = await controller.incrementalAlterConfigs([{ resourceType, resourceName, configs }])
       assert.equal(set?.errorCode, 0)
     }
     await setOn(ResourceType.topic, 'a', 'retention.bytes')

@@ -23,11 +23,7 @@ import {
   type IncrementalAlterConfigsResource,
   ResourceType,
 } from './commands.ts'
-import {
-  deadLetterNameProblem,
-  groupCountRefusal,
-  groupResourceRefusal,
-} from './group-config-rules.ts'
+import { deadLetterNameProblem, groupCountRefusal, groupResourceRefusal } from './group-config-rules.ts'
 import { fixedConfigProblem } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata-records.ts'
 import type { MetadataState } from './metadata-state.ts'
@@ -66,20 +62,15 @@ export function decideAlterConfigs(
   resources: readonly AlterConfigsResource[],
   asked: Omit<Asked, 'topicDefaults'>,
 ): Decision<MetadataRecord, AlterConfigsResult[]> {
-  return decideEach(
-    state,
-    resources,
-    { ...asked, topicDefaults: () => undefined },
-    (resource, { current }) => {
-      const wanted = new Map<string, string | null>()
-      for (const name of current.keys()) wanted.set(name, null)
-      for (const { name, value } of resource.configs) {
-        if (value === null) return failed('INVALID_CONFIG', `Null value not supported for ${name}.`)
-        wanted.set(name, value)
-      }
-      return wanted
-    },
-  )
+  return decideEach(state, resources, { ...asked, topicDefaults: () => undefined }, (resource, { current }) => {
+    const wanted = new Map<string, string | null>()
+    for (const name of current.keys()) wanted.set(name, null)
+    for (const { name, value } of resource.configs) {
+      if (value === null) return failed('INVALID_CONFIG', `Null value not supported for ${name}.`)
+      wanted.set(name, value)
+    }
+    return wanted
+  })
 }
 
 export function decideIncrementalAlterConfigs(
@@ -112,9 +103,7 @@ function changed(
   if (!isList(name)) {
     return failed('INVALID_CONFIG', `Can't append to or subtract from ${name}: it is not a list.`)
   }
-  const items = (current.get(name) ?? defaultOf(name) ?? '')
-    .split(',')
-    .filter((item) => item !== '')
+  const items = (current.get(name) ?? defaultOf(name) ?? '').split(',').filter((item) => item !== '')
   const given = value.split(',')
   const after =
     configOperation === ConfigOperation.append
@@ -150,8 +139,7 @@ function decideEach<R extends NamedResource>(
     if ('errorCode' in wanted) return wanted
     const error = checkWanted(target, wanted)
     if (error !== undefined) return error
-    const isFirst =
-      target.current.size === 0 && [...wanted.values()].some((value) => value !== null)
+    const isFirst = target.current.size === 0 && [...wanted.values()].some((value) => value !== null)
     if (resource.resourceType === ResourceType.group && isFirst) {
       const refusal = groupCountRefusal(configuredGroups, asked.broker)
       if (refusal !== undefined) return refusal
@@ -174,8 +162,7 @@ function decideEach<R extends NamedResource>(
 export const resourceKey = ({
   resourceType,
   resourceName,
-}: Pick<NamedResource, 'resourceType' | 'resourceName'>): string =>
-  `${resourceType} ${resourceName}`
+}: Pick<NamedResource, 'resourceType' | 'resourceName'>): string => `${resourceType} ${resourceName}`
 
 /**
  * Only what changes is validated: what was honoured when it was set stays, and to delete what is not set is no error, even under a
@@ -216,9 +203,7 @@ function resourceOf(
           : fixedConfigProblem(topic, name),
       validate: (texts, after) =>
         validateTopicConfigs(texts) ??
-        (texts.some(([name]) => name.endsWith('.compaction.lag.ms'))
-          ? lagProblem(after)
-          : undefined) ??
+        (texts.some(([name]) => name.endsWith('.compaction.lag.ms')) ? lagProblem(after) : undefined) ??
         restoringProblem(state, topic, topic.configs, after) ??
         schemaValidationProblem(state, after) ??
         tieringProblem(state, { ...topic, before: topic.configs, after }, tiering),
@@ -226,10 +211,7 @@ function resourceOf(
     }
   }
   if (resourceType !== ResourceType.broker) {
-    return failed(
-      'INVALID_REQUEST',
-      `Resources of type ${resourceType} have no configs in Chronik.`,
-    )
+    return failed('INVALID_REQUEST', `Resources of type ${resourceType} have no configs in Chronik.`)
   }
   if (resourceName !== '' && !state.brokers.has(resourceName)) {
     return failed('INVALID_REQUEST', `There is no broker '${resourceName}'.`)
@@ -250,8 +232,7 @@ function groupResource(state: MetadataState, groupId: string, broker: BrokerConf
     defaultOf: () => undefined,
     isList: () => false,
     lockedBecause: () => undefined,
-    validate: (texts, after) =>
-      validateGroupConfigs(texts, after, broker) ?? deadLetterNameProblem(texts, broker),
+    validate: (texts, after) => validateGroupConfigs(texts, after, broker) ?? deadLetterNameProblem(texts, broker),
     record: (name, value) => ({ type: 'groupConfig', groupId, name, value }),
   }
 }
@@ -262,8 +243,7 @@ function validateDynamic(
   broker: BrokerConfigs,
 ): string | undefined {
   for (const [name, text] of texts) {
-    const problem =
-      refuseDynamicBrokerConfig(name, forAll) ?? validateBrokerConfigs([[name, text]], broker)
+    const problem = refuseDynamicBrokerConfig(name, forAll) ?? validateBrokerConfigs([[name, text]], broker)
     if (problem !== undefined) return problem
   }
   return undefined

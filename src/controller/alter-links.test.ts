@@ -14,8 +14,7 @@ import { applyRecord, EMPTY_METADATA } from './metadata-state.ts'
 function controllerAt(level: number) {
   let state = applyRecord(EMPTY_METADATA, { type: 'level', level })
   return {
-    selections: (): string[] =>
-      Array.from(state.linkReports.values(), ({ selection }) => selection).toSorted(),
+    selections: (): string[] => Array.from(state.linkReports.values(), ({ selection }) => selection).toSorted(),
     report(sourceClusterId: string, selection: string, nowMs: number, message = ''): number {
       const change: LinkChange = {
         action: LinkAction.reportProblems,
@@ -31,10 +30,7 @@ function controllerAt(level: number) {
         leaseMs: 1_000,
         lagMs: -1,
         partitions: [],
-        report: {
-          selection,
-          problems: [{ kind: 'acl', severity: 'error', message, names: [], count: 0 }],
-        },
+        report: { selection, problems: [{ kind: 'acl', severity: 'error', message, names: [], count: 0 }] },
       }
       // A report needs nothing of the context but the time.
       const context = { nowMs } as Parameters<typeof decideAlterLinks>[2]
@@ -48,10 +44,7 @@ function controllerAt(level: number) {
 test('a report is refused below its feature level, and beyond its size', () => {
   assert.equal(controllerAt(Level.LINK).report('east', 'a', 0), ErrorCode.INVALID_REQUEST)
   const controller = controllerAt(Level.LINK_REPORTS)
-  assert.equal(
-    controller.report('east', 'a', 0, 'm'.repeat(REPORT_LENGTH_MAX)),
-    ErrorCode.INVALID_REQUEST,
-  )
+  assert.equal(controller.report('east', 'a', 0, 'm'.repeat(REPORT_LENGTH_MAX)), ErrorCode.INVALID_REQUEST)
   assert.deepEqual(controller.selections(), [])
 })
 

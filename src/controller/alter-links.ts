@@ -81,10 +81,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: Context): 
     return stored(topicId, { ...link, generation, phase: LinkPhase.promoting, leaseMs: 0 })
   }
   if (link.phase !== LinkPhase.linked || change.generation !== link.generation) {
-    return refused(
-      'FENCED_STATE_EPOCH',
-      `Topic '${name}' was promoted, or another link took it over.`,
-    )
+    return refused('FENCED_STATE_EPOCH', `Topic '${name}' was promoted, or another link took it over.`)
   }
   const { sequence, leaseMs, lagMs } = change
   const reportedAtMs = Math.floor(context.nowMs)
@@ -113,13 +110,7 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
   if (sourceClusterId === state.clusterId || sourceClusterId.length > CLUSTER_ID_LENGTH_MAX) {
     return refused('INVALID_REQUEST', "The source's cluster id is too long, or is this cluster's.")
   }
-  const topic = {
-    name,
-    numPartitions: change.partitionCount,
-    replicationFactor,
-    assignments: [],
-    configs,
-  }
+  const topic = { name, numPartitions: change.partitionCount, replicationFactor, assignments: [], configs }
   const created = decideCreateTopics(state, [topic], NONE_TWICE, context)
   const response = created.response[0]!
   if (response.errorCode !== ErrorCode.NONE) return { changes: [], response }
@@ -135,10 +126,7 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
 function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Context): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
   if (levelOf(state) < Level.LINK_REPORTS) {
-    return refused(
-      'INVALID_REQUEST',
-      `A link's report needs ${LEVEL_FEATURE} ${Level.LINK_REPORTS}.`,
-    )
+    return refused('INVALID_REQUEST', `A link's report needs ${LEVEL_FEATURE} ${Level.LINK_REPORTS}.`)
   }
   if (
     report === null ||
@@ -150,18 +138,12 @@ function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Con
     return refused('INVALID_REQUEST', "The link's report is missing or out of bounds.")
   }
   const added = { ...report, sourceClusterId, leaseMs, reportedAtMs: Math.floor(nowMs) }
-  const others = [...state.linkReports.values()].filter(
-    (one) => reportKey(one) !== reportKey(added),
-  )
+  const others = [...state.linkReports.values()].filter((one) => reportKey(one) !== reportKey(added))
   const kept = others
     .filter((one) => one.sourceClusterId !== sourceClusterId || isLive(one, nowMs))
     .toSorted((a, b) => b.reportedAtMs - a.reportedAtMs)
     .slice(0, LINK_REPORTS_MAX - 1)
-  const recordOf = (one: LinkReport, isRemoved: boolean): MetadataRecord => ({
-    ...one,
-    type: 'linkReport',
-    isRemoved,
-  })
+  const recordOf = (one: LinkReport, isRemoved: boolean): MetadataRecord => ({ ...one, type: 'linkReport', isRemoved })
   const removed = others.filter((one) => !kept.includes(one))
   const changes = removed.map((one) => recordOf({ ...one, problems: [] }, true))
   return { changes: [...changes, recordOf(added, false)], response: DONE }
@@ -199,20 +181,13 @@ function endCopy(topic: TopicImage, link: TopicLink, ends: readonly PartitionLin
     return refused('INVALID_REQUEST', `Topic '${topic.name}' is not being promoted.`)
   }
   const first = ends.filter(({ index }) => (link.partitions.get(index)?.copiedEnd ?? -1) < 0)
-  return link.phase === LinkPhase.promoted || first.length === 0
-    ? UNCHANGED
-    : stored(topic.id, link, first)
+  return link.phase === LinkPhase.promoted || first.length === 0 ? UNCHANGED : stored(topic.id, link, first)
 }
 
-function finishPromotion(
-  topic: TopicImage,
-  link: TopicLink,
-  ends: readonly PartitionLink[],
-): Decided {
+function finishPromotion(topic: TopicImage, link: TopicLink, ends: readonly PartitionLink[]): Decided {
   if (link.phase === LinkPhase.promoted) return UNCHANGED
   const isSealed =
-    link.phase === LinkPhase.promoting &&
-    topic.partitions.every(({ index }) => ends[index]?.index === index)
+    link.phase === LinkPhase.promoting && topic.partitions.every(({ index }) => ends[index]?.index === index)
   return isSealed
     ? stored(topic.id, { ...link, phase: LinkPhase.promoted }, ends)
     : refused('INVALID_REQUEST', `Not every partition of '${topic.name}' is sealed.`)
@@ -227,11 +202,7 @@ function isValid({ index, end, epochs, stopped }: PartitionLink, topic: TopicIma
   )
 }
 
-function stored(
-  topicId: string,
-  link: Omit<TopicLink, 'partitions'>,
-  changed: readonly PartitionLink[] = [],
-): Decided {
+function stored(topicId: string, link: Omit<TopicLink, 'partitions'>, changed: readonly PartitionLink[] = []): Decided {
   const changes = inLinkRecords(changed).map(
     (partitions) => ({ ...link, type: 'topicLink', topicId, partitions }) as const,
   )

@@ -29,8 +29,7 @@ export function decideAlterQuotas(
       if (remove) after.delete(name)
       else after.set(name, value)
     }
-    const isSame =
-      after.size === before.size && [...after].every(([name, value]) => before.get(name) === value)
+    const isSame = after.size === before.size && [...after].every(([name, value]) => before.get(name) === value)
     if (isSame) return DONE
     if (before.size === 0 && ++count > quotasMax) {
       const text = `The cluster has reached its limit of ${quotasMax} quota entities (chronik.quotas.max).`
@@ -45,10 +44,7 @@ export function decideAlterQuotas(
 const TOO_EARLY = `The cluster cannot store quotas before ${LEVEL_FEATURE} is ${Level.QUOTAS}: run "chronik cluster upgrade".`
 
 function problemOf({ entity, changes }: QuotaAlteration): string | undefined {
-  const parts = Object.entries(entity).map(([entityType, entityName]) => ({
-    entityType,
-    entityName,
-  }))
+  const parts = Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))
   const problem = quotaEntityProblem(parts)
   if (problem !== undefined) return problem
   const names = new Set<string>()

@@ -38,8 +38,7 @@ interface AlterUsersOptions {
 }
 
 /** The decoy seed is written with the first user and never removed, so it outlives every user, in the log and in snapshots. */
-export const hasHadUsers = ({ decoySeed }: Pick<MetadataState, 'decoySeed'>): boolean =>
-  decoySeed !== undefined
+export const hasHadUsers = ({ decoySeed }: Pick<MetadataState, 'decoySeed'>): boolean => decoySeed !== undefined
 
 export function decideAlterUsers(
   state: MetadataState,
@@ -70,17 +69,12 @@ export function decideAlterUsers(
   }
   const response = names.map((user) => ({ ...decideOne(user), user }))
   const isFirst = records.length > 0 && state.decoySeed === undefined
-  return {
-    changes: isFirst ? [{ type: 'decoySeed', seed: seed() }, ...records] : records,
-    response,
-  }
+  return { changes: isFirst ? [{ type: 'decoySeed', seed: seed() }, ...records] : records, response }
 }
 
 /** Whoever is removed must not go on by them. */
 const tokensOf = (state: MetadataState, user: string): DelegationToken[] =>
-  [...state.delegationTokens.values()].filter(({ owner }) =>
-    isSamePrincipal(owner, { type: 'User', name: user }),
-  )
+  [...state.delegationTokens.values()].filter(({ owner }) => isSamePrincipal(owner, { type: 'User', name: user }))
 
 const TOO_EARLY =
   'The feature level of the cluster is too low for users. Install this version on all nodes and run "chronik cluster upgrade".'
@@ -89,19 +83,11 @@ const TOO_EARLY =
 export function credentialText(credential: ScramCredential): CredentialText {
   const base64 = (bytes: Uint8Array): string => Buffer.from(bytes).toString('base64')
   const { iterations, salt, storedKey, serverKey } = credential
-  return {
-    iterations,
-    salt: base64(salt),
-    storedKey: base64(storedKey),
-    serverKey: base64(serverKey),
-  }
+  return { iterations, salt: base64(salt), storedKey: base64(storedKey), serverKey: base64(serverKey) }
 }
 
 /** The user's credentials after all changes, or why none is made. */
-function altered(
-  before: UserImage | undefined,
-  changes: readonly UserChange[],
-): UserImage | CommandResult {
+function altered(before: UserImage | undefined, changes: readonly UserChange[]): UserImage | CommandResult {
   const after = new Map(before)
   const changed = new Set<ScramMechanism>()
   for (const { user, mechanism: number, credential } of changes) {

@@ -80,9 +80,7 @@ function encode(value: unknown): Uint8Array {
 function decode(body: Uint8Array): Record<string, unknown> {
   const text = new TextDecoder('utf-8', { fatal: true }).decode(body)
   const value: unknown = JSON.parse(text, (_key, field: unknown) =>
-    isRecord(field) && Array.isArray(field['$map'])
-      ? new Map(field['$map'] as [unknown, unknown][])
-      : field,
+    isRecord(field) && Array.isArray(field['$map']) ? new Map(field['$map'] as [unknown, unknown][]) : field,
   )
   if (!isRecord(value)) throw new Error('the controller message is not a JSON object')
   if (value['version'] !== VERSION) {

@@ -49,10 +49,7 @@ test('what began before a tier was removed does not bring it back', async () => 
   const { ask, create, controller } = await open()
   const log = await create('a')
   const first = { ...change(log, null, 'a'), former: null }
-  assert.deepEqual(
-    await ask(first, change(log, 'a', 'b'), change(log, 'b', null)),
-    Array(3).fill('NONE'),
-  )
+  assert.deepEqual(await ask(first, change(log, 'a', 'b'), change(log, 'b', null)), Array(3).fill('NONE'))
   assert.equal(controller.image.tiers.size, 0)
   assert.deepEqual(await ask(first), ['INVALID_UPDATE_VERSION'])
   assert.deepEqual(await ask(change(log, 'b', null)), ['NONE'], 'asked for again')
@@ -71,10 +68,7 @@ test('of a deleted topic the state stays until its objects are gone', async () =
   )
   await controller.deleteTopics([{ name: 'a' }])
   assert.deepEqual([...controller.image.tiers.keys()], [log])
-  assert.deepEqual(await ask(change(other, null, 'y'), change(log, 'a', 'b')), [
-    'UNKNOWN_TOPIC_ID',
-    'UNKNOWN_TOPIC_ID',
-  ])
+  assert.deepEqual(await ask(change(other, null, 'y'), change(log, 'a', 'b')), ['UNKNOWN_TOPIC_ID', 'UNKNOWN_TOPIC_ID'])
   const again = await openController({ log: metadata })
   assert.equal(again.controller.image.tiers.get(log)?.manifest, 'a')
   assert.deepEqual(await ask(change(log, 'a', null)), ['NONE'])
@@ -86,20 +80,14 @@ test('nothing is added where there is no such partition, or its topic is not tie
   const { ask, create, controller } = await open()
   const log = await create('a')
   const unknown = [asLogId(log.replace(/0$/, '2')), asLogId(`${'x'.repeat(22)}-0`)]
-  assert.deepEqual(
-    await ask(...unknown.map((id) => change(id, null, 'a'))),
-    Array(2).fill('UNKNOWN_TOPIC_ID'),
-  )
+  assert.deepEqual(await ask(...unknown.map((id) => change(id, null, 'a'))), Array(2).fill('UNKNOWN_TOPIC_ID'))
   assert.deepEqual(await ask(change(log, null, 'a')), ['NONE'])
   const configs = [{ name: 'remote.log.delete.on.disable', value: 'true' }]
   await controller.alterConfigs([{ resourceType: ResourceType.topic, resourceName: 'a', configs }])
   const more = { ...change(log, 'a', 'b'), to: tier('b', 101) }
   assert.deepEqual(await ask(more), ['INVALID_CONFIG'])
   const empty = { ...change(log, 'c', 'd'), to: { ...tier('d', 101), segments: 0 } }
-  assert.deepEqual(
-    await ask(change(log, 'a', 'c'), empty, change(log, 'd', null)),
-    Array(3).fill('NONE'),
-  )
+  assert.deepEqual(await ask(change(log, 'a', 'c'), empty, change(log, 'd', null)), Array(3).fill('NONE'))
 })
 
 test('where a topic is tiered no longer, the first leader says for all where readers begin', async () => {
@@ -114,9 +102,7 @@ test('where a topic is tiered no longer, the first leader says for all where rea
   const set = (value: string) => {
     const enable = { name: 'remote.storage.enable', value }
     const configs = [enable, { name: 'remote.log.delete.on.disable', value: 'true' }]
-    return controller.alterConfigs([
-      { resourceType: ResourceType.topic, resourceName: 'a', configs },
-    ])
+    return controller.alterConfigs([{ resourceType: ResourceType.topic, resourceName: 'a', configs }])
   }
   await set('false')
   assert.deepEqual(await ask(endedAt(40, 1), endedAt(60, 2)), ['NONE', 'NONE'])

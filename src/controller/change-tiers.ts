@@ -76,7 +76,5 @@ const TOO_EARLY = `Tiered storage needs ${LEVEL_FEATURE} ${Level.TIERS}: run "ch
  * Where old records go into the bucket no longer, what is there may still be trimmed. Without segments, the end is where the log start has
  * gone since.
  */
-const isMore = (
-  { end, segments }: Pick<TierState, 'end' | 'segments'>,
-  now: TierState | undefined,
-): boolean => now === undefined || (segments > 0 && end.offset > now.end.offset)
+const isMore = ({ end, segments }: Pick<TierState, 'end' | 'segments'>, now: TierState | undefined): boolean =>
+  now === undefined || (segments > 0 && end.offset > now.end.offset)

@@ -7,17 +7,9 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { ClusterController } from './cluster-controller.ts'
 import { openController, portsOf } from './testing/controller-double.ts'
 
-const topic = (name: string) => ({
-  name,
-  numPartitions: 1,
-  replicationFactor: 1,
-  assignments: [],
-  configs: [],
-})
+const topic = (name: string) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] })
 
-async function clusterRig(
-  call: (rig: Awaited<ReturnType<typeof openController>>) => Promise<Uint8Array>,
-) {
+async function clusterRig(call: (rig: Awaited<ReturnType<typeof openController>>) => Promise<Uint8Array>) {
   const rig = await openController()
   const cluster = new ClusterController({
     controller: rig.controller,

@@ -124,9 +124,7 @@ export class ClusterController implements MetadataView {
     return this.#run('alterConfigs', args)
   }
 
-  incrementalAlterConfigs(
-    ...args: Args<'incrementalAlterConfigs'>
-  ): Promise<Result<'incrementalAlterConfigs'>> {
+  incrementalAlterConfigs(...args: Args<'incrementalAlterConfigs'>): Promise<Result<'incrementalAlterConfigs'>> {
     return this.#run('incrementalAlterConfigs', args)
   }
 
@@ -138,9 +136,7 @@ export class ClusterController implements MetadataView {
     return this.#run('deleteAccessRules', args)
   }
 
-  allocateProducerIds(
-    ...args: Args<'allocateProducerIds'>
-  ): Promise<Result<'allocateProducerIds'>> {
+  allocateProducerIds(...args: Args<'allocateProducerIds'>): Promise<Result<'allocateProducerIds'>> {
     return this.#run('allocateProducerIds', args)
   }
 
@@ -319,34 +315,20 @@ export class ClusterController implements MetadataView {
   }
 }
 
-const resultsOf = (result: unknown): CommandResult[] =>
-  (Array.isArray(result) ? result : [result]) as CommandResult[]
+const resultsOf = (result: unknown): CommandResult[] => (Array.isArray(result) ? result : [result]) as CommandResult[]
 
 function isNotController(result: unknown): boolean {
   const results = resultsOf(result)
-  return (
-    results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
-  )
+  return results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
 }
 
 /** It may have been done, or may be yet: it must not be tried again in the client's name. */
-function unconfirmed<Name extends CommandName>(
-  name: Name,
-  args: Args<Name>,
-  why: string,
-): Result<Name> {
-  const error = failed(
-    'REQUEST_TIMED_OUT',
-    `The change was not confirmed and may still take effect: ${why}.`,
-  )
+function unconfirmed<Name extends CommandName>(name: Name, args: Args<Name>, why: string): Result<Name> {
+  const error = failed('REQUEST_TIMED_OUT', `The change was not confirmed and may still take effect: ${why}.`)
   return refuse(name, args, error)
 }
 
-function refuse<Name extends CommandName>(
-  name: Name,
-  args: Args<Name>,
-  error: CommandResult,
-): Result<Name> {
+function refuse<Name extends CommandName>(name: Name, args: Args<Name>, error: CommandResult): Result<Name> {
   const refusal = refusals[name] as (error: CommandResult, ...given: Args<Name>) => Result<Name>
   return refusal(error, ...args)
 }

@@ -36,8 +36,7 @@ export const isUndecided = ({ errorCode }: CommandResult): boolean =>
 
 type RequestedLinkChange = RequestOf<typeof alterLinksApi>['changes'][number]
 /** A node of an earlier version forwards no `report`. */
-export type LinkChange = Omit<RequestedLinkChange, 'report'> &
-  Partial<Pick<RequestedLinkChange, 'report'>>
+export type LinkChange = Omit<RequestedLinkChange, 'report'> & Partial<Pick<RequestedLinkChange, 'report'>>
 
 export interface ConfigText {
   readonly name: string
@@ -50,10 +49,7 @@ export interface CreateTopic {
   readonly numPartitions: number
   /** -1: the default `default.replication.factor`, or given by `assignments`. */
   readonly replicationFactor: number
-  readonly assignments: readonly {
-    readonly partitionIndex: number
-    readonly brokerIds: readonly number[]
-  }[]
+  readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly number[] }[]
   readonly configs: readonly ConfigText[]
 }
 
@@ -237,10 +233,7 @@ export interface ControllerCommands extends ReassignmentCommands {
    * All changes of a user or none, with one answer for each user. `firstOnly`: nothing is done, and nothing is wrong, where the cluster
    * has users.
    */
-  alterUsers(
-    changes: readonly UserChange[],
-    options?: { readonly firstOnly?: boolean },
-  ): Promise<AlterUserResult[]>
+  alterUsers(changes: readonly UserChange[], options?: { readonly firstOnly?: boolean }): Promise<AlterUserResult[]>
   createToken(asked: CreateToken): Promise<TokenResult>
   changeToken(asked: ChangeToken): Promise<TokenResult>
   dropExpiredTokens(): Promise<CommandResult>

@@ -29,8 +29,5 @@ test('the compaction lags are compared exactly up to the largest int64', async (
     return (await controller.createTopics([topic]))[0]?.errorCode
   }
   assert.equal(await create('a', '9223372036854775807'), ErrorCode.NONE)
-  assert.equal(
-    await create('b', '9223372036854775807', '9223372036854775806'),
-    ErrorCode.INVALID_CONFIG,
-  )
+  assert.equal(await create('b', '9223372036854775807', '9223372036854775806'), ErrorCode.INVALID_CONFIG)
 })

@@ -29,10 +29,7 @@ async function create({ controller }: Rig, ...topics: CreateTopic[]): Promise<st
   return results.map(({ name, errorCode }) => `${name} ${errorName(errorCode)}`)
 }
 
-async function createOne(
-  rig: Rig,
-  more: Partial<CreateTopic> & { name?: string },
-): Promise<string> {
+async function createOne(rig: Rig, more: Partial<CreateTopic> & { name?: string }): Promise<string> {
   const [result] = await rig.controller.createTopics([topic(more.name ?? 'x', more)])
   assert.ok(result)
   return `${errorName(result.errorCode)}: ${result.errorMessage}`
@@ -51,11 +48,7 @@ test('topics are created with ids, partitions and configs, and survive a restart
   const rig = await openController({ staticConfigs: { 'num.partitions': '3' } })
   const results = await rig.controller.createTopics([
     topic('a'),
-    topic('b.c', {
-      numPartitions: 2,
-      replicationFactor: 1,
-      configs: [{ name: 'retention.ms', value: '7' }],
-    }),
+    topic('b.c', { numPartitions: 2, replicationFactor: 1, configs: [{ name: 'retention.ms', value: '7' }] }),
     topic('d', {
       assignments: [
         { partitionIndex: 1, brokerIds: [1] },
@@ -73,8 +66,7 @@ test('topics are created with ids, partitions and configs, and survive a restart
   )
   const again = await openController({ log: rig.log })
   const { image } = again.controller
-  const plain = (one: typeof image) =>
-    [...one.topics.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  const plain = (one: typeof image) => [...one.topics.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))
   assert.deepEqual(plain(image), plain(rig.controller.image))
   assert.equal(image.partitionCount, 7)
   const created = image.topics.get('b.c')
@@ -114,55 +106,26 @@ test('names that Kafka refuses are refused, and so are those that collide', asyn
 
 test('what one node cannot give is refused with the reason', async () => {
   const rig = await openController()
-  assert.match(
-    await createOne(rig, { replicationFactor: 3 }),
-    /^INVALID_REPLICATION_FACTOR: .*3 time.*one node/,
-  )
+  assert.match(await createOne(rig, { replicationFactor: 3 }), /^INVALID_REPLICATION_FACTOR: .*3 time.*one node/)
   assert.match(await createOne(rig, { replicationFactor: 0 }), /^INVALID_REPLICATION_FACTOR/)
   assert.match(await createOne(rig, { numPartitions: 0 }), /^INVALID_PARTITIONS/)
   assert.match(
     await createOne(rig, { configs: [{ name: 'cleanup.policy', value: 'shred' }] }),
     /^INVALID_CONFIG: .*compact/,
   )
-  assert.match(
-    await createOne(rig, { configs: [{ name: 'no.such', value: '1' }] }),
-    /^INVALID_CONFIG: Unknown/,
-  )
-  assert.match(
-    await createOne(rig, { configs: [{ name: 'retention.ms', value: null }] }),
-    /^INVALID_CONFIG: Null/,
-  )
-  const assigned = (partitionIndex: number, ...brokerIds: number[]) => ({
-    partitionIndex,
-    brokerIds,
-  })
-  assert.match(
-    await createOne(rig, { assignments: [assigned(0, 2)] }),
-    /^INVALID_REPLICA_ASSIGNMENT: .*broker 2/,
-  )
-  assert.match(
-    await createOne(rig, { assignments: [assigned(1, 1)] }),
-    /^INVALID_REPLICA_ASSIGNMENT/,
-  )
-  assert.match(
-    await createOne(rig, { assignments: [assigned(0, 1, 1)] }),
-    /^INVALID_REPLICA_ASSIGNMENT: .*twice/,
-  )
-  assert.match(
-    await createOne(rig, { assignments: [assigned(0)] }),
-    /^INVALID_REPLICA_ASSIGNMENT: .*empty/,
-  )
-  assert.match(
-    await createOne(rig, { assignments: [assigned(0, 1)], numPartitions: 1 }),
-    /^INVALID_REQUEST/,
-  )
+  assert.match(await createOne(rig, { configs: [{ name: 'no.such', value: '1' }] }), /^INVALID_CONFIG: Unknown/)
+  assert.match(await createOne(rig, { configs: [{ name: 'retention.ms', value: null }] }), /^INVALID_CONFIG: Null/)
+  const assigned = (partitionIndex: number, ...brokerIds: number[]) => ({ partitionIndex, brokerIds })
+  assert.match(await createOne(rig, { assignments: [assigned(0, 2)] }), /^INVALID_REPLICA_ASSIGNMENT: .*broker 2/)
+  assert.match(await createOne(rig, { assignments: [assigned(1, 1)] }), /^INVALID_REPLICA_ASSIGNMENT/)
+  assert.match(await createOne(rig, { assignments: [assigned(0, 1, 1)] }), /^INVALID_REPLICA_ASSIGNMENT: .*twice/)
+  assert.match(await createOne(rig, { assignments: [assigned(0)] }), /^INVALID_REPLICA_ASSIGNMENT: .*empty/)
+  assert.match(await createOne(rig, { assignments: [assigned(0, 1)], numPartitions: 1 }), /^INVALID_REQUEST/)
   assert.equal(rig.controller.image.topics.size, 0)
 })
 
 test('bounds on topics and partitions are kept, within one request too', async () => {
-  const rig = await openController({
-    staticConfigs: { 'chronik.topics.max': '3', 'chronik.partitions.max': '5' },
-  })
+  const rig = await openController({ staticConfigs: { 'chronik.topics.max': '3', 'chronik.partitions.max': '5' } })
   assert.deepEqual(
     await create(
       rig,
@@ -174,17 +137,13 @@ test('bounds on topics and partitions are kept, within one request too', async (
     ),
     ['a NONE', 'b POLICY_VIOLATION', 'c NONE', 'd NONE', 'e POLICY_VIOLATION'],
   )
-  const [grown] = await rig.controller.createPartitions([
-    { name: 'a', count: 4, assignments: null },
-  ])
+  const [grown] = await rig.controller.createPartitions([{ name: 'a', count: 4, assignments: null }])
   assert.equal(grown && errorName(grown.errorCode), 'POLICY_VIOLATION')
 })
 
 test('validateOnly answers as the real thing and changes nothing', async () => {
   const rig = await openController()
-  const [result] = await rig.controller.createTopics([topic('a', { numPartitions: 4 })], {
-    validateOnly: true,
-  })
+  const [result] = await rig.controller.createTopics([topic('a', { numPartitions: 4 })], { validateOnly: true })
   assert.deepEqual([result?.errorCode, result?.numPartitions, result?.topicId], [0, 4, ZERO_UUID])
   assert.equal(rig.controller.image.topics.size, 0)
 })
@@ -271,10 +230,7 @@ test('topics are created on first use, internal ones with their own configs', as
   assert.deepEqual([internal.isInternal, internal.partitions.length], [true, 7])
   assert.deepEqual(rig.controller.topicConfigs(internal)['cleanup.policy'], ['compact'])
   const resource = { resourceType: ResourceType.topic, resourceName: OFFSETS_TOPIC, configs: [] }
-  assert.match(
-    (await rig.controller.alterConfigs([resource]))[0]?.errorMessage ?? '',
-    /last value of every key/,
-  )
+  assert.match((await rig.controller.alterConfigs([resource]))[0]?.errorMessage ?? '', /last value of every key/)
   assert.equal((await rig.controller.deleteTopics([{ name: OFFSETS_TOPIC }]))[0]?.errorCode, 42)
 })
 
@@ -286,9 +242,7 @@ test('brokers register once per change', async () => {
     rack: null,
     raft: null,
     http: null,
-    listeners: [
-      { name: 'PLAINTEXT', host: 'localhost', port: 9092, securityProtocol: 'PLAINTEXT' },
-    ],
+    listeners: [{ name: 'PLAINTEXT', host: 'localhost', port: 9092, securityProtocol: 'PLAINTEXT' }],
   }
   await rig.controller.registerBroker(broker)
   const end = rig.log.logEnd
@@ -297,10 +251,7 @@ test('brokers register once per change', async () => {
   const emptied = await rig.controller.registerBroker({ ...broker, directoryId: 'another' })
   assert.equal(emptied.errorCode, 101)
   await rig.controller.registerBroker({ ...broker, rack: 'r' })
-  assert.equal(
-    (await openController({ log: rig.log })).controller.image.brokers.get('1')?.rack,
-    'r',
-  )
+  assert.equal((await openController({ log: rig.log })).controller.image.brokers.get('1')?.rack, 'r')
 })
 
 test('the feed tells each change once, before the command is answered', async () => {
@@ -338,16 +289,9 @@ test('an unknown commit is a timeout; a full disk and a lost controller are cert
 
 test('records of every kind come back as they were, and a later kind is refused', () => {
   const text = fc.string({ maxLength: 20 })
-  const id = fc
-    .uint8Array({ minLength: 16, maxLength: 16 })
-    .map((bytes) => Buffer.from(bytes).toString('base64url'))
+  const id = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('base64url'))
   const nodes = fc.array(fc.array(fc.nat(100).map(asNodeId), { maxLength: 3 }), { maxLength: 4 })
-  const listener = fc.record({
-    name: text,
-    host: text,
-    port: fc.nat(65535),
-    securityProtocol: text,
-  })
+  const listener = fc.record({ name: text, host: text, port: fc.nat(65535), securityProtocol: text })
   const record = fc.oneof(
     fc.record({ type: fc.constant('cluster' as const), clusterId: text }),
     fc.record({
@@ -361,35 +305,15 @@ test('records of every kind come back as they were, and a later kind is refused'
         listeners: fc.array(listener, { maxLength: 2 }),
       }),
     }),
-    fc.record({
-      type: fc.constant('topic' as const),
-      id,
-      name: text,
-      isInternal: fc.boolean(),
-      assignments: nodes,
-    }),
+    fc.record({ type: fc.constant('topic' as const), id, name: text, isInternal: fc.boolean(), assignments: nodes }),
     fc.record({ type: fc.constant('partitions' as const), topicId: id, assignments: nodes }),
     fc.record({ type: fc.constant('topicDeleted' as const), topicId: id }),
-    fc.record({
-      type: fc.constant('topicConfig' as const),
-      topicId: id,
-      name: text,
-      value: fc.option(text),
-    }),
-    fc.record({
-      type: fc.constant('brokerConfig' as const),
-      broker: text,
-      name: text,
-      value: fc.option(text),
-    }),
+    fc.record({ type: fc.constant('topicConfig' as const), topicId: id, name: text, value: fc.option(text) }),
+    fc.record({ type: fc.constant('brokerConfig' as const), broker: text, name: text, value: fc.option(text) }),
     fc.record({ type: fc.constant('producerIds' as const), next: fc.maxSafeInteger() }),
     fc.record({ type: fc.constant('feature' as const), name: text, level: fc.nat(99) }),
     fc.record({ type: fc.constant('level' as const), level: fc.nat(KNOWN_LEVELS.max) }),
-    fc.record({
-      type: fc.constant('draining' as const),
-      nodeId: fc.nat(9).map(asNodeId),
-      draining: fc.boolean(),
-    }),
+    fc.record({ type: fc.constant('draining' as const), nodeId: fc.nat(9).map(asNodeId), draining: fc.boolean() }),
   )
   fc.assert(
     fc.property(record, (one) => {
@@ -398,14 +322,7 @@ test('records of every kind come back as they were, and a later kind is refused'
   )
   const before = encodeMetadataRecord({
     type: 'broker',
-    broker: {
-      nodeId: asNodeId(7),
-      directoryId: 'd',
-      rack: 'r',
-      listeners: [],
-      raft: null,
-      http: null,
-    },
+    broker: { nodeId: asNodeId(7), directoryId: 'd', rack: 'r', listeners: [], raft: null, http: null },
   })
   // As it was written before brokers told these addresses: version 0, without the two last fields.
   const old = Uint8Array.from([...before.subarray(0, -3), before.at(-1)!])
@@ -418,9 +335,7 @@ test('records of every kind come back as they were, and a later kind is refused'
 test('a topic with more partitions than one record holds survives a restart', async () => {
   const rig = await openController({ staticConfigs: { 'chronik.partitions.max': '60000' } })
   assert.match(await createOne(rig, { name: 'wide', numPartitions: 25_000 }), /^NONE/)
-  const [grown] = await rig.controller.createPartitions([
-    { name: 'wide', count: 50_001, assignments: null },
-  ])
+  const [grown] = await rig.controller.createPartitions([{ name: 'wide', count: 50_001, assignments: null }])
   assert.equal(grown?.errorCode, 0)
   const { image } = (await openController({ log: rig.log })).controller
   assert.equal(image.partitionCount, 50_001)

@@ -7,11 +7,7 @@ import { eraOf } from '../base/era.ts'
 import { firstProducerId } from '../base/producer-id-leap.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
-import {
-  type ConfigLayers,
-  type ConfigTexts,
-  resolveBrokerConfigs,
-} from '../base/config/resolve.ts'
+import { type ConfigLayers, type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import { KNOWN_LEVELS, type LevelRange } from '../base/format-level.ts'
 import { VERSION } from '../base/version.ts'
@@ -52,26 +48,14 @@ import {
 import { firstRecords, foundersLevel } from './forming.ts'
 import { type BuildOf, decideUpdateFeatures, type FeatureUpdate } from './levels.ts'
 import { ConfigsInForce } from './configs-in-force.ts'
-import {
-  decideMemberChange,
-  type MemberChange,
-  type MemberResult,
-} from './members/member-commands.ts'
+import { decideMemberChange, type MemberChange, type MemberResult } from './members/member-commands.ts'
 import { changeBetween, changeOf } from './metadata-change.ts'
 import type { BrokerImage, MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
-import {
-  decodeMetadataRecord,
-  encodeMetadataRecord,
-  type MetadataRecord,
-} from './metadata-records.ts'
+import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from './metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
 import type { MetadataView } from './metadata-view.ts'
-import type {
-  ConfigurationReport,
-  ReassignOptions,
-  ReassignPartition,
-} from './reassignment/commands.ts'
+import type { ConfigurationReport, ReassignOptions, ReassignPartition } from './reassignment/commands.ts'
 import { ReassignmentDriver } from './reassignment/driver.ts'
 import { placementNodes } from './placement.ts'
 import { notDone, refusals } from './refusals.ts'
@@ -234,9 +218,7 @@ export class Controller implements MetadataView {
         if (this.image.clusterId === '') void this.#form(clusterId, members)
       })
     })
-    settled.catch((error: unknown) =>
-      this.#env.host.fatal('the cluster could not be formed', error),
-    )
+    settled.catch((error: unknown) => this.#env.host.fatal('the cluster could not be formed', error))
   }
 
   /** Stops following the log, which stays open. */
@@ -325,10 +307,7 @@ export class Controller implements MetadataView {
     return this.#topicCommands.alterClientQuotas(alterations, validateOnly)
   }
 
-  alterReassignments(
-    asked: readonly ReassignPartition[],
-    options: ReassignOptions = {},
-  ): Promise<CommandResult[]> {
+  alterReassignments(asked: readonly ReassignPartition[], options: ReassignOptions = {}): Promise<CommandResult[]> {
     return this.#topicCommands.alterReassignments(asked, options)
   }
 
@@ -369,17 +348,12 @@ export class Controller implements MetadataView {
     return this.#tokenCommands.dropExpiredTokens()
   }
 
-  async allocateProducerIds({
-    usedBelow = 0,
-  }: { readonly usedBelow?: number } = {}): Promise<ProducerIdBlock> {
+  async allocateProducerIds({ usedBelow = 0 }: { readonly usedBelow?: number } = {}): Promise<ProducerIdBlock> {
     const outcome = await this.#machine.submit(({ nextProducerId }) => {
       // Where loss was accepted, blocks may have been given of which this log knows nothing.
       const next = Math.max(nextProducerId, eraOf(this.#log.role.epoch) * PRODUCER_IDS_PER_ERA)
       const first = firstProducerId(next, usedBelow)
-      return {
-        changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
-        response: first,
-      }
+      return { changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }], response: first }
     })
     if (outcome.kind !== 'done') return refusals.allocateProducerIds(notDone(outcome))
     return { ...DONE, first: outcome.response, count: PRODUCER_ID_BLOCK }
@@ -387,10 +361,7 @@ export class Controller implements MetadataView {
 
   async changeMember(change: MemberChange): Promise<MemberResult> {
     const outcome = await this.#machine.submit((state) =>
-      decideMemberChange(state, change, {
-        founders: this.#log.voters,
-        broker: this.brokerConfigs(),
-      }),
+      decideMemberChange(state, change, { founders: this.#log.voters, broker: this.brokerConfigs() }),
     )
     return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
   }
@@ -422,9 +393,7 @@ export class Controller implements MetadataView {
         seed: () => this.#env.random.bytes(SEED_BYTES),
       }),
     )
-    return outcome.kind === 'done'
-      ? outcome.response
-      : refusals.alterUsers(notDone(outcome), changes)
+    return outcome.kind === 'done' ? outcome.response : refusals.alterUsers(notDone(outcome), changes)
   }
 
   async catchUp(): Promise<CommandResult> {
@@ -435,10 +404,7 @@ export class Controller implements MetadataView {
   async setDraining(nodeId: NodeId, draining: boolean): Promise<CommandResult> {
     const outcome = await this.#machine.submit<CommandResult>((state) => {
       if (!state.brokers.has(String(nodeId))) {
-        return {
-          changes: [],
-          response: failed('BROKER_NOT_AVAILABLE', `There is no node ${nodeId}.`),
-        }
+        return { changes: [], response: failed('BROKER_NOT_AVAILABLE', `There is no node ${nodeId}.`) }
       }
       const same = state.draining.has(nodeId) === draining
       return { changes: same ? [] : [{ type: 'draining', nodeId, draining }], response: DONE }
@@ -462,11 +428,7 @@ export class Controller implements MetadataView {
     }
   }
 
-  #onApplied(
-    before: MetadataImage,
-    image: MetadataImage,
-    records: readonly MetadataRecord[],
-  ): void {
+  #onApplied(before: MetadataImage, image: MetadataImage, records: readonly MetadataRecord[]): void {
     this.#changed(changeOf(before, image, records))
   }
 

@@ -30,11 +30,7 @@ import {
 import { restoringProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem, type TieringRules } from './tiering-rules.ts'
-import {
-  hasCollisionCharacters,
-  topicNameProblem,
-  unifyCollisionCharacters,
-} from './topic-names.ts'
+import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from './topic-names.ts'
 
 /** What decisions need to know besides the state. */
 export interface DecisionContext {
@@ -86,11 +82,7 @@ export function decideAutoCreate(
     const topic = state.topics.get(name)
     return (
       result ?? {
-        ...described(
-          name,
-          topic?.partitions.length ?? -1,
-          topic?.partitions[0]?.replicas.length ?? -1,
-        ),
+        ...described(name, topic?.partitions.length ?? -1, topic?.partitions[0]?.replicas.length ?? -1),
         topicId: topic?.id ?? ZERO_UUID,
         configs: topic?.configs ?? new Map(),
         existed: true,
@@ -106,8 +98,7 @@ function autoTopic({ broker, nodes }: DecisionContext): (name: string) => Create
     return {
       name,
       numPartitions: layout?.partitions ?? -1,
-      replicationFactor:
-        layout === undefined ? -1 : internalReplicas(layout.replicationFactor, machineCount(nodes)),
+      replicationFactor: layout === undefined ? -1 : internalReplicas(layout.replicationFactor, machineCount(nodes)),
       assignments: [],
       configs: [],
     }
@@ -124,16 +115,11 @@ function defaultReplicas(configured: number, nodes: number): number {
 
 type TopicDecision = Decision<MetadataRecord, CreateTopicResult>
 
-function decideOne(
-  state: MetadataState,
-  topic: CreateTopic,
-  context: DecisionContext,
-): TopicDecision {
+function decideOne(state: MetadataState, topic: CreateTopic, context: DecisionContext): TopicDecision {
   const nameError = checkName(state, topic.name)
   if (nameError !== undefined) return refused(topic, nameError)
   const configError =
-    validateTopicConfigs(topic.configs.map(({ name, value }) => [name, value])) ??
-    fixedConfigConflict(topic)
+    validateTopicConfigs(topic.configs.map(({ name, value }) => [name, value])) ?? fixedConfigConflict(topic)
   if (configError !== undefined) return refused(topic, failed('INVALID_CONFIG', configError))
   const isInternal = internalTopicSpec(topic.name) !== undefined
   const after = new Map(topic.configs.map(({ name, value }) => [name, value]))
@@ -141,8 +127,7 @@ function decideOne(
   const tieringError = tieringProblem(state, asked, context.tiering)
   if (tieringError !== undefined) return refused(topic, failed('INVALID_CONFIG', tieringError))
   const ruleError =
-    restoringProblem(state, { name: topic.name, isInternal }, undefined, after) ??
-    schemaValidationProblem(state, after)
+    restoringProblem(state, { name: topic.name, isInternal }, undefined, after) ?? schemaValidationProblem(state, after)
   if (ruleError !== undefined) return refused(topic, failed('INVALID_CONFIG', ruleError))
   const placed = placeNew(state, topic, context)
   if (!placed.ok) return refused(topic, placed.error)
@@ -158,12 +143,7 @@ function decideOne(
   }
   const changes: MetadataRecord[] = [
     ...newTopicRecords({ type: 'topic', id, name: topic.name, isInternal, assignments }),
-    ...[...configs].map(([name, value]): MetadataRecord => ({
-      type: 'topicConfig',
-      topicId: id,
-      name,
-      value,
-    })),
+    ...[...configs].map(([name, value]): MetadataRecord => ({ type: 'topicConfig', topicId: id, name, value })),
   ]
   const result = described(topic.name, assignments.length, assignments[0]?.length ?? 0)
   return { changes, response: { ...result, topicId: id, configs } }
@@ -181,9 +161,7 @@ function presetConfigs(topic: string, broker: BrokerConfigs): ConfigText[] {
 
 function fixedConfigConflict({ name: topic, configs }: CreateTopic): string | undefined {
   const fixed = internalTopicSpec(topic)?.fixed
-  const conflict = configs.find(
-    ({ name, value }) => value !== null && (fixed?.get(name) ?? value) !== value,
-  )
+  const conflict = configs.find(({ name, value }) => value !== null && (fixed?.get(name) ?? value) !== value)
   if (conflict === undefined) return undefined
   return `The internal topic ${topic} needs ${conflict.name}=${fixed?.get(conflict.name)}`
 }
@@ -215,11 +193,7 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   )
 }
 
-function placeNew(
-  state: MetadataState,
-  topic: CreateTopic,
-  { nodes, broker, bounds }: DecisionContext,
-): Placement {
+function placeNew(state: MetadataState, topic: CreateTopic, { nodes, broker, bounds }: DecisionContext): Placement {
   const { numPartitions, replicationFactor } = topic
   if (topic.assignments.length > 0) return placeAsChosen(topic, nodes)
   if (replicationFactor < -1 || replicationFactor === 0) {
@@ -238,10 +212,7 @@ function placeNew(
   const partitionsMax = broker['chronik.partitions.max']
   if (count > partitionsMax && internalTopicSpec(topic.name) === undefined) {
     bounds.refused('a partition', 'chronik.partitions.max', partitionsMax)
-    return refusedPlacement(
-      'INVALID_PARTITIONS',
-      `${count} partitions are more than chronik.partitions.max allows.`,
-    )
+    return refusedPlacement('INVALID_PARTITIONS', `${count} partitions are more than chronik.partitions.max allows.`)
   }
   return place(nodes, {
     from: state.partitionCount,
@@ -287,10 +258,7 @@ export function checkBounds(
   const topicsMax = broker['chronik.topics.max']
   if (topics.size - internal.length + added.topics > topicsMax) {
     bounds.refused('a topic', 'chronik.topics.max', topicsMax)
-    return failed(
-      'POLICY_VIOLATION',
-      `The cluster has reached its limit of ${topicsMax} topics (chronik.topics.max).`,
-    )
+    return failed('POLICY_VIOLATION', `The cluster has reached its limit of ${topicsMax} topics (chronik.topics.max).`)
   }
   const partitionsMax = broker['chronik.partitions.max']
   const own = internal.reduce((sum, topic) => sum + topic.partitions.length, 0)

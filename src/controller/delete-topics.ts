@@ -40,20 +40,12 @@ export function decideDeleteTopics(
       changes.push({ type: 'topicDeleted', topicId: topic.id })
       deleted.add(topic.id)
     }
-    return {
-      ...(error ?? DONE),
-      name: topic?.name ?? key.name ?? null,
-      topicId: topic?.id ?? key.id ?? ZERO_UUID,
-    }
+    return { ...(error ?? DONE), name: topic?.name ?? key.name ?? null, topicId: topic?.id ?? key.id ?? ZERO_UUID }
   })
   return { changes, response }
 }
 
-function deletionError(
-  key: TopicKey,
-  topic: TopicImage | undefined,
-  twice: boolean,
-): CommandResult | undefined {
+function deletionError(key: TopicKey, topic: TopicImage | undefined, twice: boolean): CommandResult | undefined {
   if (topic === undefined) {
     return key.name === undefined
       ? failed('UNKNOWN_TOPIC_ID', 'There is no topic with this id.')
@@ -112,10 +104,7 @@ function decideOne(
   }
   const has = topic.partitions.length
   if (count <= has) {
-    return failed(
-      'INVALID_PARTITIONS',
-      `Topic '${name}' has ${has} partition(s); ${count} is not an increase.`,
-    )
+    return failed('INVALID_PARTITIONS', `Topic '${name}' has ${has} partition(s); ${count} is not an increase.`)
   }
   const added = count - has
   if (assignments !== null && assignments.length !== added) {

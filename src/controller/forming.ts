@@ -15,11 +15,7 @@ const ASK_EVERY_MS = 10
 /** Of the records in the metadata log. */
 const METADATA_FEATURE = { type: 'feature', name: 'chronik.metadata', level: 1 } as const
 
-export function firstRecords(
-  clusterId: string,
-  members: readonly Voter[],
-  level: number,
-): readonly MetadataRecord[] {
+export function firstRecords(clusterId: string, members: readonly Voter[], level: number): readonly MetadataRecord[] {
   return [
     ...(level > Level.FIRST ? [{ type: 'level', level } as const] : []),
     { type: 'cluster', clusterId },
@@ -29,10 +25,7 @@ export function firstRecords(
 }
 
 /** The lowest that this build knows where a founder does not say: it rises later, as everywhere. */
-export async function foundersLevel(
-  timers: Timers,
-  { members, own, buildOf }: FoundersOptions,
-): Promise<number> {
+export async function foundersLevel(timers: Timers, { members, own, buildOf }: FoundersOptions): Promise<number> {
   for (let waitedMs = 0; waitedMs < FOUNDERS_MS_MAX; waitedMs += ASK_EVERY_MS) {
     const ranges = members.map(({ nodeId }) => buildOf(nodeId)?.levels)
     const known = ranges.filter((range) => range !== undefined)

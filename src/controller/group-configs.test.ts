@@ -12,11 +12,7 @@ import { type ControllerRig, openController } from './testing/controller-double.
 
 type Texts = Readonly<Record<string, string | null>>
 
-const resource = (
-  resourceName: string,
-  texts: Texts,
-  resourceType: number = ResourceType.group,
-) => ({
+const resource = (resourceName: string, texts: Texts, resourceType: number = ResourceType.group) => ({
   resourceType,
   resourceName,
   configs: Object.entries(texts).map(([name, value]) => ({
@@ -44,13 +40,8 @@ test('a group has its own configs, then the defaults of the broker, and listener
   await alter(rig, resource('jobs', { 'share.delivery.count.limit': '3' }))
   assert.equal(controller.groupConfigs('jobs')['share.delivery.count.limit'], 3)
   assert.equal(controller.groupConfigs('other')['share.delivery.count.limit'], 7)
-  const layers = {
-    ...controller.brokerConfigLayers(),
-    group: controller.image.groupConfigs.get('jobs')!,
-  }
-  const [described] = describeGroupConfigs(layers, controller.brokerConfigs(), [
-    'share.delivery.count.limit',
-  ])
+  const layers = { ...controller.brokerConfigLayers(), group: controller.image.groupConfigs.get('jobs')! }
+  const [described] = describeGroupConfigs(layers, controller.brokerConfigs(), ['share.delivery.count.limit'])
   assert.deepEqual(
     described?.synonyms.map(({ value, source }) => [value, source]),
     [
@@ -59,10 +50,7 @@ test('a group has its own configs, then the defaults of the broker, and listener
       ['5', ConfigSource.default],
     ],
   )
-  await alter(
-    rig,
-    resource('', { 'group.share.assignment.interval.ms': '20' }, ResourceType.broker),
-  )
+  await alter(rig, resource('', { 'group.share.assignment.interval.ms': '20' }, ResourceType.broker))
   assert.equal(controller.groupConfigs('jobs')['share.assignment.interval.ms'], 20)
   await alter(rig, resource('jobs', { 'share.delivery.count.limit': null }))
   assert.equal(controller.image.groupConfigs.size, 0)
@@ -70,9 +58,7 @@ test('a group has its own configs, then the defaults of the broker, and listener
 })
 
 test('invalid group configs are refused with the reason, and nothing of the request is stored', async () => {
-  const rig = await openController({
-    staticConfigs: { 'group.consumer.min.session.timeout.ms': '1000' },
-  })
+  const rig = await openController({ staticConfigs: { 'group.consumer.min.session.timeout.ms': '1000' } })
   const cases: readonly [Texts, RegExp][] = [
     [{ 'share.record.lock.duration.ms': '14999' }, /15000 to 60000.*group\.share\.min\.record/],
     [{ 'share.delivery.count.limit': '11' }, /2 to 10/],
@@ -134,10 +120,7 @@ test('a broker default must lie within its bounds', () => {
 })
 
 test('durations of share.auto.offset.reset', () => {
-  assert.deepEqual(parseOffsetReset('by_duration:P1DT2H3M4.5S'), {
-    kind: 'by_duration',
-    durationMs: 93_784_500,
-  })
+  assert.deepEqual(parseOffsetReset('by_duration:P1DT2H3M4.5S'), { kind: 'by_duration', durationMs: 93_784_500 })
   for (const duration of ['', 'P', 'PT', 'P1DT', '-PT1H', 'P1M', '1h']) {
     assert.equal(parseOffsetReset(`by_duration:${duration}`), undefined, duration)
   }

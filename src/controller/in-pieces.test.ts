@@ -19,9 +19,7 @@ const topic = (name: string, numPartitions = 1): CreateTopic => ({
 
 const errors = (results: readonly CreateTopicResult[]): Record<string, string> =>
   Object.fromEntries(
-    results
-      .filter(({ errorCode }) => errorCode !== 0)
-      .map(({ name, errorCode }) => [name, errorName(errorCode)]),
+    results.filter(({ errorCode }) => errorCode !== 0).map(({ name, errorCode }) => [name, errorName(errorCode)]),
   )
 
 test('each topic is held against all before it, in whichever piece they were', async () => {
@@ -53,10 +51,7 @@ test('what is only validated is held against the rest of its request, in whichev
   const asked = ['a.b', ...names, 'a_b', 'beyond'].map((name) => topic(name))
   const validating = rig.controller.createTopics(asked, { validateOnly: true })
   await rig.time.settle()
-  assert.deepEqual(errors(await validating), {
-    a_b: 'INVALID_TOPIC_EXCEPTION',
-    beyond: 'POLICY_VIOLATION',
-  })
+  assert.deepEqual(errors(await validating), { a_b: 'INVALID_TOPIC_EXCEPTION', beyond: 'POLICY_VIOLATION' })
   assert.equal(rig.controller.image.topics.size, 0)
 })
 

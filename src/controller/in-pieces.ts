@@ -34,10 +34,7 @@ export async function inPieces<Item, Result extends CommandResult>(
   return decisions.length === 1 ? results : oneAnswer(items, results, refuse)
 }
 
-function piecesOf<Item>(
-  items: readonly Item[],
-  weightOf: (item: Item) => number,
-): readonly (readonly Item[])[] {
+function piecesOf<Item>(items: readonly Item[], weightOf: (item: Item) => number): readonly (readonly Item[])[] {
   const pieces: Item[][] = [[]]
   let weight = 0
   for (const item of items) {
@@ -63,11 +60,6 @@ function oneAnswer<Item, Result extends CommandResult>(
 ): Result[] {
   const refused = ({ errorCode }: CommandResult): boolean => errorCode === ErrorCode.NOT_CONTROLLER
   if (results.every(refused)) return results
-  const late = failed(
-    'REQUEST_TIMED_OUT',
-    'The controller changed before the request was complete: retry it.',
-  )
-  return results.flatMap((result, i) =>
-    refused(result) ? refuse(late, items.slice(i, i + 1)) : [result],
-  )
+  const late = failed('REQUEST_TIMED_OUT', 'The controller changed before the request was complete: retry it.')
+  return results.flatMap((result, i) => (refused(result) ? refuse(late, items.slice(i, i + 1)) : [result]))
 }

@@ -24,8 +24,7 @@ test('internal topics are created with the configs that their coordinators need'
   // This name differs from the internal one only in '.' and '_'.
   await controller.createTopics([topic('__transaction.state')])
   await controller.autoCreateTopics([TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC])
-  const configsOf = (name: string) =>
-    controller.topicConfigs(internalTopic(controller.image, name)!)
+  const configsOf = (name: string) => controller.topicConfigs(internalTopic(controller.image, name)!)
   assert.deepEqual(configsOf(TRANSACTIONS_TOPIC)['cleanup.policy'], ['compact'])
   const share = configsOf(SHARE_STATE_TOPIC)
   assert.deepEqual([share['cleanup.policy'], share['retention.ms']], [['delete'], -1])

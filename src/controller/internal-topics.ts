@@ -2,12 +2,7 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { Level } from '../base/format-level.ts'
-import {
-  type MetadataImage,
-  OFFSETS_TOPIC,
-  type TopicImage,
-  TRANSACTIONS_TOPIC,
-} from './metadata-image.ts'
+import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata-image.ts'
 
 export const SHARE_STATE_TOPIC = '__share_group_state'
 /** Not `_schemas`, which a registry that a user runs beside the cluster may have. */
@@ -95,10 +90,7 @@ export function internalTopicSpec(name: string): InternalTopicSpec | undefined {
 }
 
 /** Undefined also where a user created a topic of that name before it was reserved. Such a topic stays the user's. */
-export function internalTopic(
-  image: Pick<MetadataImage, 'topics'>,
-  name: string,
-): TopicImage | undefined {
+export function internalTopic(image: Pick<MetadataImage, 'topics'>, name: string): TopicImage | undefined {
   const topic = image.topics.get(name)
   return topic?.isInternal === true ? topic : undefined
 }
@@ -113,10 +105,7 @@ export function internalTopicsIn(image: Pick<MetadataImage, 'topics'>): TopicIma
 }
 
 /** Why a config of the topic can't be changed; undefined: it can. */
-export function fixedConfigProblem(
-  topic: Pick<TopicImage, 'name' | 'isInternal'>,
-  config: string,
-): string | undefined {
+export function fixedConfigProblem(topic: Pick<TopicImage, 'name' | 'isInternal'>, config: string): string | undefined {
   const spec = topic.isInternal ? SPECS.get(topic.name) : undefined
   if (spec?.fixed.has(config) !== true) return undefined
   const keeps = spec.fixed === COMPACTED ? 'the last value of every key' : 'all of its records'

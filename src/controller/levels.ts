@@ -10,18 +10,12 @@ import { levelOf, type MetadataImage } from './metadata-image.ts'
 import type { MetadataRecord } from './metadata-records.ts'
 
 /** What the process of a node says of itself; undefined: it is not connected, or has not said so yet. */
-export type BuildOf = (
-  node: NodeId,
-) => { readonly levels: LevelRange; readonly version: string | null } | undefined
+export type BuildOf = (node: NodeId) => { readonly levels: LevelRange; readonly version: string | null } | undefined
 
 type Nodes = Pick<MetadataImage, 'members' | 'features'>
 
 /** Why formats of this level can't be written yet, and what to do; undefined: every node is there and knows them. */
-export function levelObstacle(
-  { members }: Nodes,
-  level: number,
-  buildOf: BuildOf,
-): string | undefined {
+export function levelObstacle({ members }: Nodes, level: number, buildOf: BuildOf): string | undefined {
   const nodes = [...members.keys()].map((nodeId) => ({ nodeId, build: buildOf(nodeId) }))
   const away = nodes.filter(({ build }) => build === undefined).map(({ nodeId }) => nodeId)
   if (away.length > 0) {
@@ -33,13 +27,9 @@ export function levelObstacle(
   const without = nodes.flatMap(({ nodeId, build }) =>
     build === undefined || isKnown(build.levels, level)
       ? []
-      : [
-          `node ${nodeId} runs ${build.version ?? 'a version'} that supports ${rangeText(build.levels)}`,
-        ],
+      : [`node ${nodeId} runs ${build.version ?? 'a version'} that supports ${rangeText(build.levels)}`],
   )
-  return without.length === 0
-    ? undefined
-    : `${without.join('; ')}: install this version there first`
+  return without.length === 0 ? undefined : `${without.join('; ')}: install this version there first`
 }
 
 /** The highest level that could be in force now: the present one, or a later one that nothing is in the way of. */

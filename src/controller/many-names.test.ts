@@ -40,10 +40,7 @@ class Deciding {
       newId: () => String(this.#ids++),
       broker: resolveBrokerConfigs({ staticBroker: new Map() }),
       bounds: { refused: () => undefined },
-      tiering: {
-        hasObjectStore: false,
-        inForce: (topic) => resolveTopicConfigs({ staticBroker: new Map(), topic }),
-      },
+      tiering: { hasObjectStore: false, inForce: (topic) => resolveTopicConfigs({ staticBroker: new Map(), topic }) },
     }),
     brokerLayersOf: () => ({ staticBroker: new Map() }),
   })
@@ -67,13 +64,7 @@ test('each turn decides a piece, whatever the request asks', async () => {
   const deciding = new Deciding()
   const { commands } = deciding
   const names = Array.from({ length: COUNT }, (_, i) => `t${i}`)
-  const topics = names.map((name) => ({
-    name,
-    numPartitions: 1,
-    replicationFactor: 1,
-    assignments: [],
-    configs: [],
-  }))
+  const topics = names.map((name) => ({ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }))
   const resources = names.map((resourceName) => ({
     resourceType: ResourceType.topic,
     resourceName,
@@ -93,11 +84,7 @@ test('each turn decides a piece, whatever the request asks', async () => {
   for (const [name, ask] of requests) {
     deciding.perTurn.splice(0, Infinity, 0)
     const results = await ask()
-    assert.deepEqual(
-      [results.length, results.find(({ errorCode }) => errorCode !== 0)],
-      [COUNT, undefined],
-      name,
-    )
+    assert.deepEqual([results.length, results.find(({ errorCode }) => errorCode !== 0)], [COUNT, undefined], name)
     assert.ok(
       Math.max(...deciding.perTurn) <= PIECE_WEIGHT_MAX,
       `${name}: ${Math.max(...deciding.perTurn)} in one turn`,
@@ -108,9 +95,7 @@ test('each turn decides a piece, whatever the request asks', async () => {
 test('no name is held against all the others', async () => {
   const { commands } = new Deciding()
   const resources = counted('resourceName')
-  const altered = resources.all.map((one) =>
-    Object.assign(one, { resourceType: ResourceType.topic, configs: [] }),
-  )
+  const altered = resources.all.map((one) => Object.assign(one, { resourceType: ResourceType.topic, configs: [] }))
   await commands.alterConfigs(altered, false)
   assert.ok(resources.asked.times < 10 * COUNT, `${resources.asked.times} times`)
 

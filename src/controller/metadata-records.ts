@@ -105,10 +105,7 @@ export function isSecretRecord(value: Uint8Array | null): boolean {
 }
 
 /** Throws on what this version does not know. */
-export function decodeMetadataRecord(
-  value: Uint8Array | null,
-  known: LevelRange = KNOWN_LEVELS,
-): MetadataRecord {
+export function decodeMetadataRecord(value: Uint8Array | null, known: LevelRange = KNOWN_LEVELS): MetadataRecord {
   assert(value !== null && value.length > ID_BYTES, 'a metadata record without a value')
   const id = (value[0]! << 8) | value[1]!
   const found = BY_ID.get(id)
@@ -123,9 +120,7 @@ export function decodeMetadataRecord(
 }
 
 /** The records of a new topic. */
-export function newTopicRecords(
-  created: Extract<MetadataRecord, { type: 'topic' }>,
-): MetadataRecord[] {
+export function newTopicRecords(created: Extract<MetadataRecord, { type: 'topic' }>): MetadataRecord[] {
   const [first, ...rest] = inRecords(created.assignments)
   const more = rest.map(({ piece }) => ({ topicId: created.id, assignments: piece }))
   return [

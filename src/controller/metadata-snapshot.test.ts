@@ -7,11 +7,7 @@ import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import type { BrokerImage } from './metadata-image.ts'
 import type { MetadataRecord } from './metadata-records.ts'
-import {
-  decodeMetadataSnapshot,
-  encodeMetadataSnapshot,
-  recordsOfSnapshot,
-} from './metadata-snapshot.ts'
+import { decodeMetadataSnapshot, encodeMetadataSnapshot, recordsOfSnapshot } from './metadata-snapshot.ts'
 import { applyMetadata, applyRecord, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
 
 const ID = (n: number): string => Buffer.alloc(16, n + 1).toString('base64url')
@@ -32,22 +28,10 @@ const RECORDS: readonly MetadataRecord[] = [
   { type: 'cluster', clusterId: ID(0) },
   { type: 'feature', name: 'chronik.metadata', level: 1 },
   { type: 'broker', broker: broker(1) },
-  {
-    type: 'topic',
-    id: ID(1),
-    name: 'early.topic',
-    isInternal: false,
-    assignments: [nodes(1, 2), nodes(2, 1)],
-  },
+  { type: 'topic', id: ID(1), name: 'early.topic', isInternal: false, assignments: [nodes(1, 2), nodes(2, 1)] },
   { type: 'broker', broker: broker(2) },
   { type: 'topic', id: ID(2), name: 'gone', isInternal: false, assignments: [nodes(1)] },
-  {
-    type: 'topic',
-    id: ID(3),
-    name: '__consumer_offsets',
-    isInternal: true,
-    assignments: [nodes(2, 1)],
-  },
+  { type: 'topic', id: ID(3), name: '__consumer_offsets', isInternal: true, assignments: [nodes(2, 1)] },
   { type: 'partitions', topicId: ID(1), assignments: [nodes(1, 2)] },
   { type: 'topicConfig', topicId: ID(1), name: 'retention.ms', value: '5' },
   { type: 'topicConfig', topicId: ID(3), name: 'cleanup.policy', value: 'compact' },
@@ -155,12 +139,7 @@ const QUOTAS: readonly MetadataRecord[] = [
   quotasOf({ user: 'gone' }, {}),
 ]
 
-const tierOf = (
-  topic: number,
-  partition: number,
-  manifest: string | null,
-  segments = 0,
-): MetadataRecord => ({
+const tierOf = (topic: number, partition: number, manifest: string | null, segments = 0): MetadataRecord => ({
   ...{ type: 'tier', topicId: ID(topic), partition, manifest },
   tier:
     segments === 0
@@ -206,12 +185,7 @@ const GROUP_CONFIGS: readonly MetadataRecord[] = [
 
 const LINK = {
   ...{ type: 'topicLink' as const, topicId: [...STATE.topicsById.keys()].toSorted()[0]! },
-  ...{
-    sourceClusterId: 'söurce',
-    sourceTopicId: 'AQIDBAUGBwgJCgsMDQ4PEA',
-    generation: 3,
-    phase: 0,
-  },
+  ...{ sourceClusterId: 'söurce', sourceTopicId: 'AQIDBAUGBwgJCgsMDQ4PEA', generation: 3, phase: 0 },
   ...{ reportedAtMs: 1_767_225_600_000, leaseMs: 12_000, caughtUpAtMs: 1_767_225_599_000 },
   createdAtMs: 1_767_225_000_000,
 } as const

@@ -23,13 +23,9 @@ const VERSION = 1
 /** What people may not be shown, and the rest: two snapshots that make one together. */
 export type MetadataPart = 'all' | 'open' | 'secret'
 
-export function encodeMetadataSnapshot(
-  image: MetadataImage,
-  part: MetadataPart = 'all',
-): Uint8Array {
+export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart = 'all'): Uint8Array {
   const all = [...encodedRecords(image)]
-  const records =
-    part === 'all' ? all : all.filter((record) => isSecretRecord(record) === (part === 'secret'))
+  const records = part === 'all' ? all : all.filter((record) => isSecretRecord(record) === (part === 'secret'))
   const writer = new Writer()
   writer.int8(VERSION)
   writer.uint32(records.length)
@@ -50,16 +46,11 @@ export function decodeMetadataSnapshot(
 }
 
 /** Throws as `decodeMetadataSnapshot`. */
-export function recordsOfSnapshot(
-  bytes: Uint8Array,
-  known: LevelRange = KNOWN_LEVELS,
-): readonly MetadataRecord[] {
+export function recordsOfSnapshot(bytes: Uint8Array, known: LevelRange = KNOWN_LEVELS): readonly MetadataRecord[] {
   const reader = new Reader(bytes)
   const version = reader.int8()
   if (version !== VERSION) {
-    throw new Error(
-      `metadata snapshot of version ${version}: written by a later version of Chronik`,
-    )
+    throw new Error(`metadata snapshot of version ${version}: written by a later version of Chronik`)
   }
   const count = reader.uint32()
   const records: MetadataRecord[] = []

@@ -59,11 +59,7 @@ export const EMPTY_METADATA: MetadataState = {
 }
 
 /** The state after one batch; `next` is the offset after it. */
-export function applyMetadata(
-  state: MetadataState,
-  records: readonly MetadataRecord[],
-  next: Offset,
-): MetadataState {
+export function applyMetadata(state: MetadataState, records: readonly MetadataRecord[], next: Offset): MetadataState {
   return { ...records.reduce(applyRecord, state), offset: next }
 }
 

@@ -62,9 +62,7 @@ test('a change is refused only where it can never have been in force', async () 
 })
 
 test('an answer that was lost is made up for by asking again', async () => {
-  const { controller, time } = await openController({
-    staticConfigs: { 'chronik.object.store': 'file:///objects' },
-  })
+  const { controller, time } = await openController({ staticConfigs: { 'chronik.object.store': 'file:///objects' } })
   const asked = { name: 'a', numPartitions: 1, replicationFactor: 1, assignments: [] }
   const configs = [{ name: 'remote.storage.enable', value: 'true' }]
   const [created] = await controller.createTopics([{ ...asked, configs }])

@@ -27,10 +27,7 @@ export function dropOrphans(parts: {
     env.log.info('deleting a replica whose topic is no longer in the metadata', { log: id })
     // Through the host: that of a topic which was made and deleted just now may still be opening.
     host.drop(id).catch((error: unknown) => {
-      env.log.error('the log of a deleted partition could not be removed', {
-        log: id,
-        error: String(error),
-      })
+      env.log.error('the log of a deleted partition could not be removed', { log: id, error: String(error) })
     })
   }
 }

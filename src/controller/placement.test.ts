@@ -94,8 +94,6 @@ test('leaders alternate between machines, and their shards get equal shares', ()
     assignments.slice(0, 3).map(([leader]) => leader),
     [1, 4, 7],
   )
-  for (const replicas of assignments)
-    assert.equal(new Set(replicas.map((id) => machines[id - 1])).size, 3)
-  for (const { nodeId } of nodes)
-    assert.equal(assignments.flat().filter((id) => id === nodeId).length, 6)
+  for (const replicas of assignments) assert.equal(new Set(replicas.map((id) => machines[id - 1])).size, 3)
+  for (const { nodeId } of nodes) assert.equal(assignments.flat().filter((id) => id === nodeId).length, 6)
 })

@@ -41,12 +41,10 @@ export const rackOf = ({ rack, nodeId }: PlacementNode): string | NodeId => rack
 export const machineOf = ({ machine, nodeId }: PlacementNode): string | NodeId => machine ?? nodeId
 
 /** The highest replication factor that the nodes allow. */
-export const machineCount = (nodes: readonly PlacementNode[]): number =>
-  new Set(nodes.map(machineOf)).size
+export const machineCount = (nodes: readonly PlacementNode[]): number => new Set(nodes.map(machineOf)).size
 
 /** One, three or five: an even number of voters tolerates no more failures than one fewer. */
-export const oddQuorumSize = (machines: number): number =>
-  machines >= 5 ? 5 : machines >= 3 ? 3 : 1
+export const oddQuorumSize = (machines: number): number => (machines >= 5 ? 5 : machines >= 3 ? 3 : 1)
 
 /**
  * Spreads partitions over the nodes: leaders in turn, the other replicas shifted, so that a node's partitions are shared by all
@@ -59,8 +57,7 @@ export function place(
 ): Placement {
   const machines = machineCount(nodes)
   if (replicationFactor > machines) {
-    const where =
-      machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
+    const where = machines === nodes.length ? '' : ` on ${machines} machine${machines === 1 ? '' : 's'}`
     const error = failed(
       'INVALID_REPLICATION_FACTOR',
       `Unable to replicate the partition ${replicationFactor} time(s): ` +
@@ -112,10 +109,7 @@ function replicasAfter(
 const interleaveRacks = (nodes: readonly PlacementNode[]): PlacementNode[] =>
   interleave(interleave(nodes, machineOf), ({ rack }) => rack)
 
-function interleave(
-  nodes: readonly PlacementNode[],
-  keyOf: (node: PlacementNode) => unknown,
-): PlacementNode[] {
+function interleave(nodes: readonly PlacementNode[], keyOf: (node: PlacementNode) => unknown): PlacementNode[] {
   const groups = [...Map.groupBy(nodes, keyOf).values()]
   const longest = Math.max(...groups.map(({ length }) => length))
   return Array.from({ length: longest }, (_, i) => groups.flatMap((group) => group[i] ?? [])).flat()
@@ -141,8 +135,7 @@ export function assignmentProblem(
   brokerIds: readonly number[],
   replicationFactor: number,
 ): string | undefined {
-  if (brokerIds.length === 0)
-    return 'The manual partition assignment includes an empty replica list.'
+  if (brokerIds.length === 0) return 'The manual partition assignment includes an empty replica list.'
   if (new Set(brokerIds).size !== brokerIds.length) {
     return `The manual partition assignment includes a broker twice: ${brokerIds.join(',')}.`
   }

@@ -14,9 +14,7 @@ type Refusals = {
   ) => Awaited<ReturnType<ControllerCommands[Name]>>
 }
 
-const ofResources = <
-  Resource extends { readonly resourceType: number; readonly resourceName: string },
->(
+const ofResources = <Resource extends { readonly resourceType: number; readonly resourceName: string }>(
   error: CommandResult,
   resources: readonly Resource[],
 ) => resources.map(({ resourceType, resourceName }) => ({ ...error, resourceType, resourceName }))
@@ -35,8 +33,7 @@ export const refusals: Refusals = {
   changeMember: (error) => ({ ...error, nodeId: null }),
   registerBroker: (error) => error,
   setDraining: (error) => error,
-  alterUsers: (error, changes) =>
-    [...new Set(changes.map(({ user }) => user))].map((user) => ({ ...error, user })),
+  alterUsers: (error, changes) => [...new Set(changes.map(({ user }) => user))].map((user) => ({ ...error, user })),
   createToken: (error) => ({ ...error, token: null }),
   changeToken: (error) => ({ ...error, token: null }),
   dropExpiredTokens: (error) => error,
@@ -51,17 +48,12 @@ export const refusals: Refusals = {
 }
 
 /** The reason in Kafka's terms. An unknown outcome must never look like "not done" (law R9). */
-export function notDone(
-  outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>,
-): CommandResult {
+export function notDone(outcome: Exclude<CommandOutcome<unknown>, { kind: 'done' }>): CommandResult {
   if (outcome.kind === 'unknown') {
     return failed('REQUEST_TIMED_OUT', 'The change was not confirmed; it may still take effect.')
   }
   if (outcome.reason === 'storage-full') {
     return failed('KAFKA_STORAGE_ERROR', "The controller's disk is full.")
   }
-  return {
-    errorCode: ErrorCode.NOT_CONTROLLER,
-    errorMessage: 'This node is not the controller now.',
-  }
+  return { errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: 'This node is not the controller now.' }
 }

@@ -16,16 +16,10 @@ export function decideRegistration(
   const known = brokers.get(String(broker.nodeId))
   const member = members.get(broker.nodeId)
   if (member !== undefined && member.directoryId !== broker.directoryId) {
-    return {
-      changes: [],
-      response: failed('DUPLICATE_BROKER_REGISTRATION', otherDirectory(broker)),
-    }
+    return { changes: [], response: failed('DUPLICATE_BROKER_REGISTRATION', otherDirectory(broker)) }
   }
   const same = JSON.stringify(known) === JSON.stringify(canonical(broker))
-  return {
-    changes: same ? [] : [{ type: 'broker', broker: canonical(broker) }],
-    response: DONE,
-  }
+  return { changes: same ? [] : [{ type: 'broker', broker: canonical(broker) }], response: DONE }
 }
 
 /** Law R6: another directory is another replica, whatever the node is called. */
@@ -40,12 +34,7 @@ function canonical(broker: BrokerImage): BrokerImage {
     nodeId,
     directoryId,
     rack,
-    listeners: listeners.map(({ name, host, port, securityProtocol }) => ({
-      name,
-      host,
-      port,
-      securityProtocol,
-    })),
+    listeners: listeners.map(({ name, host, port, securityProtocol }) => ({ name, host, port, securityProtocol })),
     raft,
     http,
   }

@@ -10,10 +10,6 @@ export function schemaValidationProblem(
   configs: ReadonlyMap<string, string | null>,
 ): string | undefined {
   if (levelOf(state) >= Level.SCHEMA_REGISTRY) return undefined
-  const set = Object.keys(schemaValidationConfigs).find(
-    (name) => (configs.get(name) ?? null) !== null,
-  )
-  return (
-    set && `${set} needs ${LEVEL_FEATURE} ${Level.SCHEMA_REGISTRY}: run "chronik cluster upgrade"`
-  )
+  const set = Object.keys(schemaValidationConfigs).find((name) => (configs.get(name) ?? null) !== null)
+  return set && `${set} needs ${LEVEL_FEATURE} ${Level.SCHEMA_REGISTRY}: run "chronik cluster upgrade"`
 }

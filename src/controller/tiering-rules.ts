@@ -34,9 +34,7 @@ export function tieringProblem(
   { hasObjectStore, inForce }: TieringRules,
 ): string | undefined {
   const [was, is] = [isTiered(before), isTiered(after)]
-  const touches = [...TIERING_CONFIGS].some(
-    (name) => (before.get(name) ?? null) !== (after.get(name) ?? null),
-  )
+  const touches = [...TIERING_CONFIGS].some((name) => (before.get(name) ?? null) !== (after.get(name) ?? null))
   if (!touches || !(was || is)) return undefined
   const texts = [...after].flatMap(([name, text]) => (text === null ? [] : [[name, text] as const]))
   const configs = inForce(new Map(texts))

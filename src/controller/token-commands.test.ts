@@ -56,10 +56,7 @@ test('tokens are bounded in number, in who may renew them, and in time', async (
   assert.equal(await create({ renewers }), 'INVALID_REQUEST')
   const long = { type: 'User', name: 'x'.repeat(900) }
   assert.equal(await create({ renewers: [long, long, long, long, long] }), 'INVALID_REQUEST')
-  assert.equal(
-    await create({ owner: { type: 'User', name: 'x'.repeat(1_001) } }),
-    'INVALID_PRINCIPAL_TYPE',
-  )
+  assert.equal(await create({ owner: { type: 'User', name: 'x'.repeat(1_001) } }), 'INVALID_PRINCIPAL_TYPE')
   assert.equal(await create(), 'NONE')
   assert.equal(await create({ lifetimeMs: 100 }), 'NONE')
   assert.equal(await create(), 'POLICY_VIOLATION')

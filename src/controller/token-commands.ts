@@ -8,14 +8,7 @@ import type { BoundLog } from '../env/bound-log.ts'
 import type { CommandOutcome, Decision } from '../replicated/state-machine.ts'
 import { belongsTo, type DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
-import {
-  type ChangeToken,
-  type CommandResult,
-  type CreateToken,
-  DONE,
-  failed,
-  type TokenResult,
-} from './commands.ts'
+import { type ChangeToken, type CommandResult, type CreateToken, DONE, failed, type TokenResult } from './commands.ts'
 import { levelOf } from './metadata-image.ts'
 import type { MetadataRecord } from './metadata-records.ts'
 import type { MetadataState } from './metadata-state.ts'
@@ -45,10 +38,7 @@ const refused = (...why: Parameters<typeof failed>): Decided => ({
 
 const kept = (token: DelegationToken): Decided => {
   const { id, ...fields } = token
-  return {
-    changes: [{ type: 'delegationToken', id, token: fields }],
-    response: { ...DONE, token },
-  }
+  return { changes: [{ type: 'delegationToken', id, token: fields }], response: { ...DONE, token } }
 }
 
 /** What takes these tokens away. */
@@ -64,16 +54,12 @@ export class TokenCommands {
 
   async createToken(asked: CreateToken): Promise<TokenResult> {
     const outcome = await this.#options.submit((state, nowMs) => this.#create(state, asked, nowMs))
-    return outcome.kind === 'done'
-      ? outcome.response
-      : refusals.createToken(notDone(outcome), asked)
+    return outcome.kind === 'done' ? outcome.response : refusals.createToken(notDone(outcome), asked)
   }
 
   async changeToken(asked: ChangeToken): Promise<TokenResult> {
     const outcome = await this.#options.submit((state, nowMs) => this.#change(state, asked, nowMs))
-    return outcome.kind === 'done'
-      ? outcome.response
-      : refusals.changeToken(notDone(outcome), asked)
+    return outcome.kind === 'done' ? outcome.response : refusals.changeToken(notDone(outcome), asked)
   }
 
   async dropExpiredTokens(): Promise<CommandResult> {
@@ -84,21 +70,14 @@ export class TokenCommands {
     return outcome.kind === 'done' ? outcome.response : notDone(outcome)
   }
 
-  #create(
-    state: MetadataState,
-    { owner, requester, renewers, lifetimeMs }: CreateToken,
-    nowMs: number,
-  ): Decided {
+  #create(state: MetadataState, { owner, requester, renewers, lifetimeMs }: CreateToken, nowMs: number): Decided {
     if (levelOf(state) < Level.DELEGATION_TOKENS) {
       const text = `Delegation tokens need ${LEVEL_FEATURE} ${Level.DELEGATION_TOKENS}: run "chronik cluster upgrade".`
       return refused('UNSUPPORTED_VERSION', text)
     }
     const principals = [owner, requester, ...renewers]
     if (!principals.every(isUser)) {
-      return refused(
-        'INVALID_PRINCIPAL_TYPE',
-        'The owner and the renewers of a token must be User principals.',
-      )
+      return refused('INVALID_PRINCIPAL_TYPE', 'The owner and the renewers of a token must be User principals.')
     }
     if (renewers.length > RENEWERS_MAX) {
       return refused('INVALID_REQUEST', `A token may have at most ${RENEWERS_MAX} renewers.`)
@@ -111,10 +90,7 @@ export class TokenCommands {
     const max = configs['chronik.delegation.tokens.max']
     if (state.delegationTokens.size >= max) {
       this.#options.bounds.refused('a delegation token', 'chronik.delegation.tokens.max', max)
-      return refused(
-        'POLICY_VIOLATION',
-        `The cluster has reached its limit of ${max} delegation tokens.`,
-      )
+      return refused('POLICY_VIOLATION', `The cluster has reached its limit of ${max} delegation tokens.`)
     }
     const longestMs = configs['delegation.token.max.lifetime.ms']
     const ageMs = lifetimeMs > 0 ? Math.min(lifetimeMs, longestMs) : longestMs
@@ -127,8 +103,7 @@ export class TokenCommands {
   #change(state: MetadataState, { id, by, ...asked }: ChangeToken, nowMs: number): Decided {
     const token = state.delegationTokens.get(id)
     if (token === undefined) return refused('DELEGATION_TOKEN_NOT_FOUND', 'There is no such token.')
-    if (token.expiresMs <= nowMs)
-      return refused('DELEGATION_TOKEN_EXPIRED', 'The token has expired.')
+    if (token.expiresMs <= nowMs) return refused('DELEGATION_TOKEN_EXPIRED', 'The token has expired.')
     if (!belongsTo(token, by)) {
       return refused('DELEGATION_TOKEN_OWNER_MISMATCH', 'The token belongs to somebody else.')
     }
@@ -145,5 +120,4 @@ export class TokenCommands {
   }
 }
 
-const isUser = ({ type, name }: Principal): boolean =>
-  type === 'User' && name !== '' && name.length <= LENGTH_MAX
+const isUser = ({ type, name }: Principal): boolean => type === 'User' && name !== '' && name.length <= LENGTH_MAX

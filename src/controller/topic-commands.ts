@@ -33,11 +33,7 @@ import type { MetadataRecord } from './metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata-state.ts'
 import { forOlderBuilds } from './older-configs.ts'
 import { decideAlterReassignments } from './reassignment/alter.ts'
-import type {
-  ConfigurationReport,
-  ReassignOptions,
-  ReassignPartition,
-} from './reassignment/commands.ts'
+import type { ConfigurationReport, ReassignOptions, ReassignPartition } from './reassignment/commands.ts'
 import { decideReports } from './reassignment/reports.ts'
 import { notDone, refusals } from './refusals.ts'
 
@@ -52,9 +48,7 @@ export interface CommandContext extends DecisionContext {
 export interface TopicCommandsOptions {
   readonly timers: Pick<Timers, 'soon'>
   /** Decides at once; resolves when that is committed and applied. */
-  readonly submit: <Result>(
-    decide: (state: MetadataState) => Decided<Result>,
-  ) => Promise<CommandOutcome<Result[]>>
+  readonly submit: <Result>(decide: (state: MetadataState) => Decided<Result>) => Promise<CommandOutcome<Result[]>>
   readonly contextOf: (state: MetadataState) => CommandContext
   readonly brokerLayersOf: (state: MetadataState) => ConfigLayers
 }
@@ -70,8 +64,7 @@ interface Command<Item, Result extends CommandResult> {
 /** What placing, opening or dropping one takes, beside a topic. */
 const PARTITION_WEIGHT = 0.1
 const ofPartitions = (count: number): number => 1 + PARTITION_WEIGHT * Math.max(0, count)
-const ofConfigs = ({ configs }: { readonly configs: readonly unknown[] }): number =>
-  1 + configs.length
+const ofConfigs = ({ configs }: { readonly configs: readonly unknown[] }): number => 1 + configs.length
 
 export class TopicCommands {
   readonly #options: TopicCommandsOptions
@@ -80,17 +73,12 @@ export class TopicCommands {
     this.#options = options
   }
 
-  async createTopics(
-    topics: readonly CreateTopic[],
-    validateOnly: boolean,
-  ): Promise<CreateTopicResult[]> {
+  async createTopics(topics: readonly CreateTopic[], validateOnly: boolean): Promise<CreateTopicResult[]> {
     const twice = repeated(topics.map(({ name }) => name))
     const results = await this.#run(topics, {
       validateOnly,
-      weightOf: ({ numPartitions, assignments }) =>
-        ofPartitions(Math.max(numPartitions, assignments.length)),
-      decide: (state, some) =>
-        decideCreateTopics(state, some, twice, this.#options.contextOf(state)),
+      weightOf: ({ numPartitions, assignments }) => ofPartitions(Math.max(numPartitions, assignments.length)),
+      decide: (state, some) => decideCreateTopics(state, some, twice, this.#options.contextOf(state)),
       refuse: refusals.createTopics,
     })
     return validateOnly ? results.map((result) => ({ ...result, topicId: ZERO_UUID })) : results
@@ -117,24 +105,17 @@ export class TopicCommands {
     })
   }
 
-  createPartitions(
-    topics: readonly CreatePartitions[],
-    validateOnly: boolean,
-  ): Promise<CreatePartitionsResult[]> {
+  createPartitions(topics: readonly CreatePartitions[], validateOnly: boolean): Promise<CreatePartitionsResult[]> {
     const twice = repeated(topics.map(({ name }) => name))
     return this.#run(topics, {
       validateOnly,
       weightOf: ({ count }) => ofPartitions(count),
-      decide: (state, some) =>
-        decideCreatePartitions(state, some, twice, this.#options.contextOf(state)),
+      decide: (state, some) => decideCreatePartitions(state, some, twice, this.#options.contextOf(state)),
       refuse: refusals.createPartitions,
     })
   }
 
-  alterConfigs(
-    resources: readonly AlterConfigsResource[],
-    validateOnly: boolean,
-  ): Promise<AlterConfigsResult[]> {
+  alterConfigs(resources: readonly AlterConfigsResource[], validateOnly: boolean): Promise<AlterConfigsResult[]> {
     const twice = repeated(resources.map(resourceKey))
     return this.#run(resources, {
       validateOnly,
@@ -171,10 +152,7 @@ export class TopicCommands {
     })
   }
 
-  alterClientQuotas(
-    alterations: readonly QuotaAlteration[],
-    validateOnly: boolean,
-  ): Promise<CommandResult[]> {
+  alterClientQuotas(alterations: readonly QuotaAlteration[], validateOnly: boolean): Promise<CommandResult[]> {
     const twice = repeated(alterations.map(({ entity }) => quotaEntityKey(entity)))
     return this.#run(alterations, {
       validateOnly,
@@ -214,11 +192,7 @@ export class TopicCommands {
   }
 
   changeTiers(changes: readonly SeenTierChange[]): Promise<CommandResult[]> {
-    return this.#run(changes, {
-      weightOf: () => 1,
-      decide: decideChangeTiers,
-      refuse: refusals.changeTiers,
-    })
+    return this.#run(changes, { weightOf: () => 1, decide: decideChangeTiers, refuse: refusals.changeTiers })
   }
 
   alterLinks(changes: readonly LinkChange[]): Promise<CommandResult[]> {

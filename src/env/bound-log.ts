@@ -15,10 +15,6 @@ export class BoundLog {
 
   /** `what`: of the node's own words; what a client can choose would fill the log, and goes into `fields`. */
   refused(what: string, setting: string, max: number, fields: LogFields = {}): void {
-    this.#log.write('warn', setting, `${what} was refused: the limit is reached`, {
-      setting,
-      max,
-      ...fields,
-    })
+    this.#log.write('warn', setting, `${what} was refused: the limit is reached`, { setting, max, ...fields })
   }
 }

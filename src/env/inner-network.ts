@@ -25,10 +25,7 @@ export class InnerNetwork implements Network {
     this.#timers = timers
   }
 
-  listen(
-    { host, port }: NetAddress,
-    onConnection: (connection: Connection) => void,
-  ): Promise<NetListener> {
+  listen({ host, port }: NetAddress, onConnection: (connection: Connection) => void): Promise<NetListener> {
     const taken = port === 0 ? this.#nextPort() : port
     if (this.#listeners.has(taken)) {
       const message = `listen on ${host}:${taken}: already in use`
@@ -66,15 +63,8 @@ export class InnerNetwork implements Network {
 }
 
 /** Two ends: what is written to one comes out of the other. */
-function pair(
-  timers: Timers,
-  near: NetAddress,
-  far: NetAddress,
-): readonly [Connection, Connection] {
-  const ends = [
-    new InnerConnection(timers, near, far),
-    new InnerConnection(timers, far, near),
-  ] as const
+function pair(timers: Timers, near: NetAddress, far: NetAddress): readonly [Connection, Connection] {
+  const ends = [new InnerConnection(timers, near, far), new InnerConnection(timers, far, near)] as const
   ends[0].join(ends[1])
   return ends
 }

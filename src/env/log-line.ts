@@ -3,12 +3,7 @@
 import { visibleText } from '../base/visible-text.ts'
 import type { LogFields, LogLevel } from './env.ts'
 
-export function formatLine(
-  time: string,
-  level: LogLevel,
-  message: string,
-  fields: LogFields,
-): string {
+export function formatLine(time: string, level: LogLevel, message: string, fields: LogFields): string {
   // A line break in a message would look like another event.
   let line = `${time} ${level.toUpperCase().padEnd(5)} ${message.replaceAll(/[\r\n]+/g, ' | ')}`
   for (const [key, value] of Object.entries(fields)) {

@@ -14,9 +14,7 @@ export interface WorkerQueueOptions<Request, Response> extends WorkerLimits {
   readonly sizeMax: number
 }
 
-export type QueuedOutcome<Response> =
-  | WorkerOutcome<Response>
-  | { readonly kind: 'timeout' | 'queue-full' }
+export type QueuedOutcome<Response> = WorkerOutcome<Response> | { readonly kind: 'timeout' | 'queue-full' }
 
 export type WorkerEnv = Pick<Env, 'workers' | 'timers'> & { readonly host: Pick<Host, 'compute'> }
 
@@ -80,9 +78,7 @@ export class WorkerQueue<Request, Response> {
     }
     if (this.#thread === undefined) return { kind: 'stopped' }
     const timeout = Promise.withResolvers<QueuedOutcome<Response>>()
-    const timer = this.#env.timers.after(this.#options.timeoutMs, () =>
-      timeout.resolve({ kind: 'timeout' }),
-    )
+    const timer = this.#env.timers.after(this.#options.timeoutMs, () => timeout.resolve({ kind: 'timeout' }))
     let outcome: QueuedOutcome<Response> | undefined
     try {
       outcome = await Promise.race([this.#thread.run(request), timeout.promise])

@@ -74,9 +74,7 @@ class Client {
 
   async leave(): Promise<void> {
     this.alive = false
-    await this.#rig.leave({
-      members: [{ memberId: this.memberId, groupInstanceId: this.#instanceId }],
-    })
+    await this.#rig.leave({ members: [{ memberId: this.memberId, groupInstanceId: this.#instanceId }] })
   }
 }
 
@@ -92,15 +90,9 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('leave' as const), who: fc.nat() }) },
   {
     weight: 6,
-    arbitrary: fc.record({
-      kind: fc.constant('pass' as const),
-      ms: fc.constantFrom(100, 1_000, 4_000, 9_000),
-    }),
+    arbitrary: fc.record({ kind: fc.constant('pass' as const), ms: fc.constantFrom(100, 1_000, 4_000, 9_000) }),
   },
-  {
-    weight: 1,
-    arbitrary: fc.record({ kind: fc.constant('coordinator' as const), truncate: fc.boolean() }),
-  },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant('coordinator' as const), truncate: fc.boolean() }) },
 )
 
 async function pass(rig: GroupRig, clients: readonly Client[], ms: number): Promise<void> {
@@ -129,15 +121,12 @@ test('a group converges', async () => {
       for (const one of steps) {
         const living = clients.filter(({ alive }) => alive)
         if (one.kind === 'join' && living.length < 6) clients.push(new Client(rig, one.instance))
-        else if (one.kind === 'die' && living.length > 0)
-          living[one.who % living.length]!.alive = false
-        else if (one.kind === 'leave' && living.length > 0)
-          void living[one.who % living.length]!.leave()
+        else if (one.kind === 'die' && living.length > 0) living[one.who % living.length]!.alive = false
+        else if (one.kind === 'leave' && living.length > 0) void living[one.who % living.length]!.leave()
         else if (one.kind === 'pass') await pass(rig, clients, one.ms)
         else if (one.kind === 'coordinator') {
           rig.log.loseLeadership()
-          if (one.truncate)
-            rig.log.truncate({ epoch: rig.log.epochs.last, offset: rig.log.highWatermark })
+          if (one.truncate) rig.log.truncate({ epoch: rig.log.epochs.last, offset: rig.log.highWatermark })
           rig.log.lead()
           await rig.time.settle()
         }

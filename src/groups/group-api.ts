@@ -63,27 +63,12 @@ export interface GroupApi {
   syncGroup(request: SyncGroupRequest, context: GroupRequestContext): Promise<SyncGroupResponse>
   heartbeat(request: HeartbeatRequest, context: GroupRequestContext): Promise<HeartbeatResponse>
   leaveGroup(request: LeaveGroupRequest, context: GroupRequestContext): Promise<LeaveGroupResponse>
-  offsetCommit(
-    request: OffsetCommitRequest,
-    context: GroupRequestContext,
-  ): Promise<OffsetCommitResponse>
-  offsetFetch(
-    request: OffsetFetchRequest,
-    context: GroupRequestContext,
-  ): Promise<OffsetFetchResponse>
+  offsetCommit(request: OffsetCommitRequest, context: GroupRequestContext): Promise<OffsetCommitResponse>
+  offsetFetch(request: OffsetFetchRequest, context: GroupRequestContext): Promise<OffsetFetchResponse>
   listGroups(request: ListGroupsRequest, context: GroupRequestContext): Promise<ListGroupsResponse>
-  describeGroups(
-    request: DescribeGroupsRequest,
-    context: GroupRequestContext,
-  ): Promise<DescribeGroupsResponse>
-  deleteGroups(
-    request: DeleteGroupsRequest,
-    context: GroupRequestContext,
-  ): Promise<DeleteGroupsResponse>
-  offsetDelete(
-    request: OffsetDeleteRequest,
-    context: GroupRequestContext,
-  ): Promise<OffsetDeleteResponse>
+  describeGroups(request: DescribeGroupsRequest, context: GroupRequestContext): Promise<DescribeGroupsResponse>
+  deleteGroups(request: DeleteGroupsRequest, context: GroupRequestContext): Promise<DeleteGroupsResponse>
+  offsetDelete(request: OffsetDeleteRequest, context: GroupRequestContext): Promise<OffsetDeleteResponse>
 }
 
 /** How the coordinator is fed and asked by the broker, besides the APIs. */

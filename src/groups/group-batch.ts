@@ -33,12 +33,7 @@ export class GroupBatch {
   }
 
   /** Null deletes the key; nothing is written if it has no value. */
-  put<Value>(
-    table: RecordTable,
-    recordType: RecordType<Value>,
-    subject: string,
-    value: NoInfer<Value> | null,
-  ): void {
+  put<Value>(table: RecordTable, recordType: RecordType<Value>, subject: string, value: NoInfer<Value> | null): void {
     if (value === null && table.get(recordType, subject) === undefined) return
     this.records.push(this.putInMemory(table, recordType, subject, value))
   }

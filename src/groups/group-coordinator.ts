@@ -7,11 +7,7 @@ import { type Route, ShardRouter } from '../replicated/shard-router.ts'
 import { ClassicGroup, failedJoin, failedSync } from './classic/classic-group.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
 import type { CommittedEntry, IsGone } from './committed-offsets.ts'
-import {
-  type ConsumerGroupDescription,
-  describeConsumerGroup,
-  undescribedConsumerGroup,
-} from './consumer/describe.ts'
+import { type ConsumerGroupDescription, describeConsumerGroup, undescribedConsumerGroup } from './consumer/describe.ts'
 import type { Group } from './group.ts'
 import type {
   DeleteGroupsRequest,
@@ -93,17 +89,13 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   onTopicsDeleted(...[topics]: Parameters<GroupCoordinatorControl['onTopicsDeleted']>): void {
     const gone = new Map(topics.map(({ name, id }) => [name, id]))
     // What was committed for another topic of that name, which this node has not heard of yet, stays.
-    const isGone: IsGone = (topic, id) =>
-      gone.has(topic) && (id ?? gone.get(topic)) === gone.get(topic)
+    const isGone: IsGone = (topic, id) => gone.has(topic) && (id ?? gone.get(topic)) === gone.get(topic)
     const names = new Set(gone.keys())
     for (const shard of this.#shards.all()) shard.dropTopics(isGone, names)
   }
 
   /** The groups that this node coordinates, and what they have committed. */
-  *coordinated(): Iterable<{
-    readonly group: Group
-    readonly committed: Iterable<CommittedEntry>
-  }> {
+  *coordinated(): Iterable<{ readonly group: Group; readonly committed: Iterable<CommittedEntry> }> {
     for (const shard of this.#shards.all()) {
       if (shard.unavailable !== ErrorCode.NONE) continue
       for (const group of shard.host.groups.values()) {
@@ -125,10 +117,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return { shard: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
   }
 
-  async joinGroup(
-    request: JoinGroupRequest,
-    context: GroupRequestContext,
-  ): Promise<JoinGroupResponse> {
+  async joinGroup(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     const response = await this.#join(request, context)
     if (context.apiVersion >= NULL_PROTOCOL_SINCE) return response
     return { ...response, protocolName: response.protocolName ?? '' }
@@ -140,10 +129,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     if (request.groupId === '') return fail(ErrorCode.INVALID_GROUP_ID)
     const configs = this.#options.configs()
     const timeoutMs = request.sessionTimeoutMs
-    if (
-      timeoutMs < configs['group.min.session.timeout.ms'] ||
-      timeoutMs > configs['group.max.session.timeout.ms']
-    ) {
+    if (timeoutMs < configs['group.min.session.timeout.ms'] || timeoutMs > configs['group.max.session.timeout.ms']) {
       return fail(ErrorCode.INVALID_SESSION_TIMEOUT)
     }
     const { shard, errorCode } = this.#shards.route(request.groupId)
@@ -156,10 +142,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return shard.classicProtocol(request.groupId).sync(request)
   }
 
-  async heartbeat(
-    request: HeartbeatRequest,
-    _context: GroupRequestContext,
-  ): Promise<HeartbeatResponse> {
+  async heartbeat(request: HeartbeatRequest, _context: GroupRequestContext): Promise<HeartbeatResponse> {
     const { shard, errorCode } = this.route(request.groupId)
     // Kafka: a member of a group that is being loaded is alive as far as anyone knows.
     if (errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS) return { errorCode: ErrorCode.NONE }
@@ -179,18 +162,12 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return { errorCode: left.members[0]?.errorCode ?? left.errorCode }
   }
 
-  offsetCommit(
-    request: OffsetCommitRequest,
-    context: GroupRequestContext,
-  ): Promise<OffsetCommitResponse> {
+  offsetCommit(request: OffsetCommitRequest, context: GroupRequestContext): Promise<OffsetCommitResponse> {
     const routeOf = () => this.#shards.route(request.groupId)
     return commitGroupOffsets(routeOf, request, context, this.#options)
   }
 
-  offsetFetch(
-    request: OffsetFetchRequest,
-    context: GroupRequestContext,
-  ): Promise<OffsetFetchResponse> {
+  offsetFetch(request: OffsetFetchRequest, context: GroupRequestContext): Promise<OffsetFetchResponse> {
     const routeOf = (groupId: string) => this.#shards.route(groupId)
     return fetchOffsets(routeOf, request, context, this.#options.metadata)
   }
@@ -209,10 +186,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return { errorCode: ErrorCode.NONE, groups: listed(groups, { statesFilter, typesFilter }) }
   }
 
-  async describeGroups(
-    request: DescribeGroupsRequest,
-    context: GroupRequestContext,
-  ): Promise<DescribeGroupsResponse> {
+  async describeGroups(request: DescribeGroupsRequest, context: GroupRequestContext): Promise<DescribeGroupsResponse> {
     const groups = request.groups.map((groupId) => this.#describe(groupId, context))
     return { groups: await Promise.all(groups) }
   }
@@ -222,8 +196,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     const confirmed = (await shard?.confirm()) ?? errorCode
     // Since it was confirmed, the shard may have resigned, and have forgotten its groups with that.
     const error = confirmed === ErrorCode.NONE ? (shard?.unavailable ?? errorCode) : confirmed
-    if (error !== ErrorCode.NONE)
-      return describeClassicGroup(groupId, undefined, { errorCode: error })
+    if (error !== ErrorCode.NONE) return describeClassicGroup(groupId, undefined, { errorCode: error })
     const group = shard?.group(groupId)
     const classic = group instanceof ClassicGroup ? group : undefined
     if (classic !== undefined || apiVersion < GROUP_NOT_FOUND_SINCE) {
@@ -252,10 +225,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return { results: await Promise.all(results) }
   }
 
-  offsetDelete(
-    request: OffsetDeleteRequest,
-    _context: GroupRequestContext,
-  ): Promise<OffsetDeleteResponse> {
+  offsetDelete(request: OffsetDeleteRequest, _context: GroupRequestContext): Promise<OffsetDeleteResponse> {
     return deleteOffsets(() => this.route(request.groupId), request, this.#options)
   }
 

@@ -103,9 +103,7 @@ export class GroupHost {
   #append(groupId: string, batch: GroupBatch): Promise<ErrorCode> {
     const { records, group } = batch
     const write =
-      records.length === 0
-        ? undefined
-        : undoneOnThrow(batch, () => this.shard.append(records, { key: groupId }))
+      records.length === 0 ? undefined : undoneOnThrow(batch, () => this.shard.append(records, { key: groupId }))
     if (write?.accepted === false) {
       batch.rollBack()
     } else if (this.shard.serving !== undefined) {

@@ -19,8 +19,5 @@ test('hashes as Java does', () => {
 test('a group with the smallest hash has a partition too', () => {
   assert.equal(groupPartition('polygenelubricants', 50), 0)
   assert.equal(groupPartition('hello', 50), 22)
-  assert.equal(
-    groupPartition('The quick brown fox jumps over the lazy dog', 50),
-    (2 ** 31 - 609428141) % 50,
-  )
+  assert.equal(groupPartition('The quick brown fox jumps over the lazy dog', 50), (2 ** 31 - 609428141) % 50)
 })

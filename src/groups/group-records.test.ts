@@ -19,10 +19,7 @@ test('keys and values are laid out as in Kafka', () => {
   }
   const offset = encodeGroupRecord({ type: 'offset', group: 'g', topic: 't', partition: 3, entry })
   assert.equal(hex(offset.key), '0001' + '000167' + '000174' + '00000003')
-  assert.equal(
-    hex(offset.value),
-    '0003' + '0000000000000007' + '00000002' + '00016d' + '0000000000000009',
-  )
+  assert.equal(hex(offset.value), '0003' + '0000000000000007' + '00000002' + '00016d' + '0000000000000009')
   const topicId = 'V8_S243z5emwWkrIQP89GA'
   const withId = encodeGroupRecord({
     type: 'offset',
@@ -42,17 +39,8 @@ test('keys and values are laid out as in Kafka', () => {
       Buffer.from(topicId, 'base64url').toString('hex'),
   )
   const expiring = { ...entry, leaderEpoch: -1, expireTimestampMs: 11 }
-  const old = encodeGroupRecord({
-    type: 'offset',
-    group: 'g',
-    topic: 't',
-    partition: 3,
-    entry: expiring,
-  })
-  assert.equal(
-    hex(old.value),
-    '0001' + '0000000000000007' + '00016d' + '0000000000000009' + '000000000000000b',
-  )
+  const old = encodeGroupRecord({ type: 'offset', group: 'g', topic: 't', partition: 3, entry: expiring })
+  assert.equal(hex(old.value), '0001' + '0000000000000007' + '00016d' + '0000000000000009' + '000000000000000b')
   const gone = encodeGroupRecord({ type: 'group', group: 'g', metadata: null })
   assert.deepEqual([hex(gone.key), gone.value], ['0002' + '000167', null])
 })
@@ -72,10 +60,7 @@ test('an offset that a cluster link has copied keeps its bytes', () => {
 test('what is written is read back, sharing no memory', () => {
   const text = fc.string({ maxLength: 10 })
   const bytes = fc.uint8Array({ maxLength: 10 })
-  const times = fc.record({
-    commitTimestampMs: fc.maxSafeNat(),
-    expireTimestampMs: fc.constant(-1),
-  })
+  const times = fc.record({ commitTimestampMs: fc.maxSafeNat(), expireTimestampMs: fc.constant(-1) })
   const entry = fc.record(
     {
       offset: fc.maxSafeNat(),
@@ -137,9 +122,7 @@ test('what is written is read back, sharing no memory', () => {
 })
 
 test('records of other kinds are passed over, malformed ones are not', () => {
-  assert.deepEqual(decodeGroupRecord({ key: Uint8Array.of(0, 3, 1), value: null }), {
-    type: 'other',
-  })
+  assert.deepEqual(decodeGroupRecord({ key: Uint8Array.of(0, 3, 1), value: null }), { type: 'other' })
   assert.deepEqual(decodeGroupRecord({ key: null, value: null }), { type: 'other' })
   assert.throws(() => decodeGroupRecord({ key: Uint8Array.of(0, 1, 0, 9), value: null }))
 })

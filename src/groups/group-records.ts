@@ -2,12 +2,7 @@
 // tells which; a record without a value is a tombstone. Kinds that are not known here (written for other group protocols)
 // are passed over, as Kafka does.
 
-import {
-  decodeVersioned,
-  encodeVersioned,
-  type InputOf,
-  type ValueOf,
-} from '../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, type InputOf, type ValueOf } from '../protocol/message.ts'
 import { groupMetadataKey, groupMetadataValue } from '../protocol/persisted/group-metadata.ts'
 import { offsetCommitKey, offsetCommitValue } from '../protocol/persisted/offset-commit.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
@@ -78,8 +73,7 @@ export function encodeGroupRecord(record: GroupRecord): KeyValue {
   const { group, metadata } = record
   return {
     key: encodeVersioned(groupMetadataKey, GROUP_KEY_VERSION, { group }),
-    value:
-      metadata === null ? null : encodeVersioned(groupMetadataValue, GROUP_VALUE_VERSION, metadata),
+    value: metadata === null ? null : encodeVersioned(groupMetadataValue, GROUP_VALUE_VERSION, metadata),
   }
 }
 

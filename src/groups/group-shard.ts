@@ -13,12 +13,7 @@ import { GroupHost } from './group-host.ts'
 import type { OffsetRecord } from './group-records.ts'
 import { ShardCleanUp } from './shard-clean-up.ts'
 import { offsetTombstone, ShardOffsets } from './shard-offsets.ts'
-import {
-  decodeShardRecord,
-  encodeShardRecord,
-  type ShardRecord,
-  StoredGroups,
-} from './stored-groups.ts'
+import { decodeShardRecord, encodeShardRecord, type ShardRecord, StoredGroups } from './stored-groups.ts'
 
 export interface GroupShardOptions extends GroupCoordinatorOptions {
   readonly log: ReplicatedLog
@@ -119,8 +114,7 @@ export class GroupShard {
 
   #checkCommit(commit: OffsetCommit, records: readonly OffsetRecord[]): ErrorCode {
     const { groupId, isTransactional, apiVersion } = commit
-    const knowsNewErrors =
-      apiVersion >= NEW_ERRORS_SINCE[isTransactional ? 'transactional' : 'plain']
+    const knowsNewErrors = apiVersion >= NEW_ERRORS_SINCE[isTransactional ? 'transactional' : 'plain']
     if (this.group(groupId) === undefined && commit.generationIdOrMemberEpoch >= 0) {
       return knowsNewErrors ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
     }

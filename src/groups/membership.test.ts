@@ -11,43 +11,26 @@ async function stableGroup(rig: GroupRig, size: number) {
   const leader = joins.find(({ leader: id, memberId }) => id === memberId)
   assert.ok(leader)
   const { generationId } = leader
-  const assignments = leader.members.map(({ memberId }) => ({
-    memberId,
-    assignment: bytesOf(memberId),
-  }))
+  const assignments = leader.members.map(({ memberId }) => ({ memberId, assignment: bytesOf(memberId) }))
   const syncs = joins.map(({ memberId }) =>
-    rig.sync({
-      generationId,
-      memberId,
-      assignments: memberId === leader.memberId ? assignments : [],
-    }),
+    rig.sync({ generationId, memberId, assignments: memberId === leader.memberId ? assignments : [] }),
   )
   for (const [i, sync] of (await Promise.all(syncs)).entries()) {
     assert.deepEqual([sync.errorCode, textOf(sync.assignment)], [0, joins[i]!.memberId])
   }
   const followers = joins.filter(({ memberId }) => memberId !== leader.memberId)
-  return {
-    generationId,
-    leader: leader.memberId,
-    followers: followers.map((join) => join.memberId),
-  }
+  return { generationId, leader: leader.memberId, followers: followers.map((join) => join.memberId) }
 }
 
 test('a first join is sent back for a member id since version 4, not before', async () => {
   const rig = new GroupRig()
   const asked = await rig.join({})
   assert.equal(asked.errorCode, ErrorCode.MEMBER_ID_REQUIRED)
-  assert.match(
-    asked.memberId,
-    /^client-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/,
-  )
+  assert.match(asked.memberId, /^client-[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/)
   for (const version of [0, 3]) {
     const one = new GroupRig()
     const [joined] = await one.form(one.join({}, version))
-    assert.deepEqual(
-      [joined?.errorCode, joined?.generationId, joined?.protocolName],
-      [0, 1, 'range'],
-    )
+    assert.deepEqual([joined?.errorCode, joined?.generationId, joined?.protocolName], [0, 1, 'range'])
   }
 })
 
@@ -72,19 +55,14 @@ test('the leader learns of everyone, the others only of their leader', async () 
   assert.deepEqual(members, joins.map(({ memberId }) => memberId).toSorted())
   assert.deepEqual(leaders[0]?.members[0]?.metadata, subscription('t'))
   for (const join of joins) {
-    assert.deepEqual(
-      [join.generationId, join.protocolType, join.protocolName],
-      [1, 'consumer', 'range'],
-    )
+    assert.deepEqual([join.generationId, join.protocolType, join.protocolName], [1, 'consumer', 'range'])
     if (join !== leaders[0]) assert.deepEqual(join.members, [])
   }
 })
 
 test('the protocol with the most votes among those that all support is chosen', async () => {
   const rig = new GroupRig()
-  const supports = (...names: string[]) => ({
-    protocols: names.map((name) => ({ name, metadata: bytesOf(name) })),
-  })
+  const supports = (...names: string[]) => ({ protocols: names.map((name) => ({ name, metadata: bytesOf(name) })) })
   const joins = await rig.form(
     rig.enter(supports('a', 'b', 'c')),
     rig.enter(supports('d', 'b', 'c')),
@@ -102,8 +80,7 @@ test('the protocol with the most votes among those that all support is chosen', 
 
 test('what makes no sense is refused', async () => {
   const rig = new GroupRig()
-  const error = async (input: Parameters<GroupRig['join']>[0]) =>
-    errorName((await rig.join(input)).errorCode)
+  const error = async (input: Parameters<GroupRig['join']>[0]) => errorName((await rig.join(input)).errorCode)
   assert.equal(await error({ groupId: '' }), 'INVALID_GROUP_ID')
   assert.equal(await error({ sessionTimeoutMs: 5_999 }), 'INVALID_SESSION_TIMEOUT')
   assert.equal(await error({ sessionTimeoutMs: 1_800_001 }), 'INVALID_SESSION_TIMEOUT')
@@ -144,10 +121,7 @@ test('sync answers only when the assignment is committed', async () => {
   const described = await rig.describe()
   assert.deepEqual([described.groupState, described.protocolData], ['Stable', 'range'])
   assert.equal(textOf(described.members[0]!.memberAssignment), 'x')
-  assert.deepEqual(
-    [described.members[0]?.clientId, described.members[0]?.clientHost],
-    ['client', '/127.0.0.1'],
-  )
+  assert.deepEqual([described.members[0]?.clientId, described.members[0]?.clientHost], ['client', '/127.0.0.1'])
 })
 
 test('an assignment whose commit is unknown or refused starts a rebalance', async () => {
@@ -199,20 +173,11 @@ test('a member that stays silent is dropped, and the others rebalance', async ()
     await rig.time.advance(4_000)
     if (i < 2) assert.equal(await rig.heartbeat({ generationId, memberId: leader }), 0)
   }
-  assert.equal(
-    await rig.heartbeat({ generationId, memberId: leader }),
-    ErrorCode.REBALANCE_IN_PROGRESS,
-  )
-  assert.equal(
-    await rig.heartbeat({ generationId, memberId: followers[0]! }),
-    ErrorCode.UNKNOWN_MEMBER_ID,
-  )
+  assert.equal(await rig.heartbeat({ generationId, memberId: leader }), ErrorCode.REBALANCE_IN_PROGRESS)
+  assert.equal(await rig.heartbeat({ generationId, memberId: followers[0]! }), ErrorCode.UNKNOWN_MEMBER_ID)
   const again = await rig.join({ memberId: leader })
   assert.deepEqual([again.errorCode, again.generationId, again.members.length], [0, 2, 1])
-  assert.equal(
-    await rig.heartbeat({ generationId: 1, memberId: leader }),
-    ErrorCode.ILLEGAL_GENERATION,
-  )
+  assert.equal(await rig.heartbeat({ generationId: 1, memberId: leader }), ErrorCode.ILLEGAL_GENERATION)
 })
 
 test('a member that does not rejoin in time is dropped from the next generation', async () => {
@@ -225,10 +190,7 @@ test('a member that does not rejoin in time is dropped from the next generation'
   }
   const joined = await rejoin
   assert.deepEqual([joined.generationId, joined.members.length], [2, 1])
-  assert.equal(
-    await rig.heartbeat({ generationId: 2, memberId: followers[0]! }),
-    ErrorCode.UNKNOWN_MEMBER_ID,
-  )
+  assert.equal(await rig.heartbeat({ generationId: 2, memberId: followers[0]! }), ErrorCode.UNKNOWN_MEMBER_ID)
 })
 
 test('members that join and never sync are dropped', async () => {
@@ -250,19 +212,13 @@ test('a new member makes the others rejoin; who missed its answer gets it again'
   const { generationId, leader } = await stableGroup(rig, 1)
   const newcomer = rig.enter()
   await rig.time.settle()
-  assert.equal(
-    await rig.heartbeat({ generationId, memberId: leader }),
-    ErrorCode.REBALANCE_IN_PROGRESS,
-  )
+  assert.equal(await rig.heartbeat({ generationId, memberId: leader }), ErrorCode.REBALANCE_IN_PROGRESS)
   const commit = { memberId: leader, generationIdOrMemberEpoch: generationId }
   assert.equal(await rig.commitOne(1, commit), 0)
   const [first, second] = await Promise.all([rig.join({ memberId: leader }), newcomer])
   assert.deepEqual([first.generationId, second.generationId], [2, 2])
   assert.deepEqual([first.leader, first.members.length], [leader, 2])
-  assert.equal(
-    await rig.commitOne(2, { ...commit, generationIdOrMemberEpoch: 2 }),
-    ErrorCode.REBALANCE_IN_PROGRESS,
-  )
+  assert.equal(await rig.commitOne(2, { ...commit, generationIdOrMemberEpoch: 2 }), ErrorCode.REBALANCE_IN_PROGRESS)
   const repeated = await rig.join({ memberId: second.memberId })
   assert.deepEqual([repeated.errorCode, repeated.generationId], [0, 2])
 })
@@ -277,15 +233,9 @@ test('the last member that leaves makes the group empty, durably', async () => {
   )
   assert.equal((await rig.describe()).groupState, 'PreparingRebalance')
   assert.equal((await rig.leave({ memberId: followers[0]! }, 2)).errorCode, 0)
-  assert.equal(
-    (await rig.leave({ memberId: followers[0]! }, 1)).errorCode,
-    ErrorCode.UNKNOWN_MEMBER_ID,
-  )
+  assert.equal((await rig.leave({ memberId: followers[0]! }, 1)).errorCode, ErrorCode.UNKNOWN_MEMBER_ID)
   const described = await rig.describe()
-  assert.deepEqual(
-    [described.groupState, described.protocolType, described.members],
-    ['Empty', 'consumer', []],
-  )
+  assert.deepEqual([described.groupState, described.protocolType, described.members], ['Empty', 'consumer', []])
   const later = new GroupRig({ logs: rig.logs, time: rig.time })
   await rig.time.settle()
   assert.equal((await later.describe()).groupState, 'Empty')
@@ -294,8 +244,7 @@ test('the last member that leaves makes the group empty, durably', async () => {
 test('a static member comes back under a new id without a rebalance', async () => {
   for (const version of [9, 8]) {
     const rig = new GroupRig()
-    const join = (groupInstanceId: string, memberId = '') =>
-      rig.join({ groupInstanceId, memberId }, version)
+    const join = (groupInstanceId: string, memberId = '') => rig.join({ groupInstanceId, memberId }, version)
     const [a, b] = await rig.form(join('a'), join('b'))
     assert.ok(a && b)
     const assignments = [a, b].map(({ memberId }) => ({ memberId, assignment: bytesOf(memberId) }))
@@ -308,10 +257,7 @@ test('a static member comes back under a new id without a rebalance', async () =
     assert.deepEqual([back.errorCode, back.generationId], [0, 1])
     assert.notEqual(back.memberId, a.memberId)
     if (version === 9)
-      assert.deepEqual(
-        [back.leader, back.skipAssignment, back.members.length],
-        [back.memberId, true, 2],
-      )
+      assert.deepEqual([back.leader, back.skipAssignment, back.members.length], [back.memberId, true, 2])
     else assert.deepEqual([back.leader, back.members], [a.memberId, []])
     const { assignment } = await rig.sync({ memberId: back.memberId, groupInstanceId: 'a' })
     assert.equal(textOf(assignment), a.memberId)
@@ -338,10 +284,7 @@ test('a static member comes back under a new id without a rebalance', async () =
 test('a static member that comes back has its own client id, and rebalances if its topics differ', async () => {
   const rig = new GroupRig()
   const join = (...topics: string[]) =>
-    rig.join({
-      groupInstanceId: 'a',
-      protocols: [{ name: 'range', metadata: subscription(...topics) }],
-    })
+    rig.join({ groupInstanceId: 'a', protocols: [{ name: 'range', metadata: subscription(...topics) }] })
   const [first] = await rig.form(join('t', 'u'))
   await rig.sync({ memberId: first!.memberId, groupInstanceId: 'a' })
   rig.clientId = 'successor'
@@ -414,10 +357,7 @@ test('a coordinator that is closed leaves no timer behind', async () => {
 
 test('without the topic of offsets there is no coordinator', async () => {
   const rig = new GroupRig({ logs: [] })
-  assert.equal(
-    (await rig.coordinator.findCoordinator('g')).errorCode,
-    ErrorCode.COORDINATOR_NOT_AVAILABLE,
-  )
+  assert.equal((await rig.coordinator.findCoordinator('g')).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   assert.equal((await rig.join({})).errorCode, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   const many = new GroupRig({ logs: [new GroupRig().log, new GroupRig().log, new GroupRig().log] })
   assert.deepEqual(await many.coordinator.findCoordinator('hello'), {
@@ -433,8 +373,7 @@ test('a sync that the leader repeats does not replace the assignment that is bei
   assert.ok(one)
   const { memberId } = one
   rig.log.autoCommit = false
-  const assign = (text: string) =>
-    rig.sync({ memberId, assignments: [{ memberId, assignment: bytesOf(text) }] })
+  const assign = (text: string) => rig.sync({ memberId, assignments: [{ memberId, assignment: bytesOf(text) }] })
   const first = assign('first')
   await rig.time.settle()
   const second = assign('second')
@@ -473,10 +412,7 @@ test('what members say of themselves, and what is assigned to them, is bounded',
   assert.ok(one)
   const { memberId } = one
   const assignments = [{ memberId, assignment: new Uint8Array(17 * 1024 * 1024) }]
-  assert.equal(
-    (await rig.sync({ memberId, assignments })).errorCode,
-    ErrorCode.UNKNOWN_SERVER_ERROR,
-  )
+  assert.equal((await rig.sync({ memberId, assignments })).errorCode, ErrorCode.UNKNOWN_SERVER_ERROR)
   assert.equal(await rig.heartbeat({ memberId }), ErrorCode.REBALANCE_IN_PROGRESS)
 })
 

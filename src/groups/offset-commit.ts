@@ -42,8 +42,7 @@ export async function commitGroupOffsets(
     return refusedCommit(request, ErrorCode.COORDINATOR_NOT_AVAILABLE)
   }
   const { shard, errorCode } = routeOf()
-  const append: CommitPath['append'] = (commit) =>
-    shard?.commit(commit) ?? Promise.resolve(errorCode)
+  const append: CommitPath['append'] = (commit) => shard?.commit(commit) ?? Promise.resolve(errorCode)
   const isAhead = context.isOfLink === true ? shard?.offsets.localLead(request.groupId) : undefined
   return appendOffsets(request, context, options, { byId, isTransactional: false, append, isAhead })
 }
@@ -83,8 +82,7 @@ export async function appendOffsets(
   const { retentionTimeMs } = request
   const times = {
     commitTimestampMs: nowMs,
-    expireTimestampMs:
-      retentionTimeMs < 0 ? -1 : Math.min(nowMs + retentionTimeMs, Number.MAX_SAFE_INTEGER),
+    expireTimestampMs: retentionTimeMs < 0 ? -1 : Math.min(nowMs + retentionTimeMs, Number.MAX_SAFE_INTEGER),
   }
   const isOfMember = request.generationIdOrMemberEpoch >= 0
   const isOfLink = context.isOfLink === true && !isOfMember
@@ -101,9 +99,7 @@ export async function appendOffsets(
         }
         const entry = {
           offset: committedOffset,
-          leaderEpoch: isOfLink
-            ? LINKED_OFFSET_EPOCH
-            : epochOf(name, partition, isOfMember, metadata),
+          leaderEpoch: isOfLink ? LINKED_OFFSET_EPOCH : epochOf(name, partition, isOfMember, metadata),
           metadata: partition.committedMetadata ?? '',
           topicId: metadata.topicId(name),
           ...times,

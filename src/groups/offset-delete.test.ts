@@ -6,11 +6,7 @@ import { GroupRig } from './testing/group-rig.ts'
 
 test('offsets of a group without members go, one by one, for good', async () => {
   const rig = new GroupRig()
-  const partition = (partitionIndex: number) => ({
-    partitionIndex,
-    committedOffset: 7,
-    committedMetadata: null,
-  })
+  const partition = (partitionIndex: number) => ({ partitionIndex, committedOffset: 7, committedMetadata: null })
   await rig.commit({ topics: [{ name: 't', partitions: [partition(0), partition(1)] }] })
   assert.equal(await rig.deleteOffsets({ t: [0, 2] }), 't-0 NONE, t-2 NONE')
   assert.equal(await rig.fetchOne(), -1)
@@ -66,10 +62,7 @@ test('offsets that a member reads on from stay; others of its group go', async (
     partitions: [{ partitionIndex: 0, committedOffset: 3, committedMetadata: null }],
   }))
   await rig.commit({ memberId: member!.memberId, generationIdOrMemberEpoch: 1, topics })
-  assert.equal(
-    await rig.deleteOffsets({ t: [0], u: [0] }),
-    't-0 GROUP_SUBSCRIBED_TO_TOPIC, u-0 NONE',
-  )
+  assert.equal(await rig.deleteOffsets({ t: [0], u: [0] }), 't-0 GROUP_SUBSCRIBED_TO_TOPIC, u-0 NONE')
   assert.equal(await rig.fetchOne(), 3)
   await rig.leave({ members: [{ memberId: member!.memberId, groupInstanceId: null }] })
   assert.equal(await rig.deleteOffsets({ t: [0] }), 't-0 NONE')

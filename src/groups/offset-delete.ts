@@ -2,11 +2,7 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated/shard-router.ts'
-import type {
-  GroupCoordinatorOptions,
-  OffsetDeleteRequest,
-  OffsetDeleteResponse,
-} from './group-api.ts'
+import type { GroupCoordinatorOptions, OffsetDeleteRequest, OffsetDeleteResponse } from './group-api.ts'
 import type { GroupShard } from './group-shard.ts'
 
 export async function deleteOffsets(

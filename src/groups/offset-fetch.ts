@@ -4,12 +4,7 @@
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated/shard-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
-import type {
-  GroupMetadataPort,
-  GroupRequestContext,
-  OffsetFetchRequest,
-  OffsetFetchResponse,
-} from './group-api.ts'
+import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'
 import type { GroupShard } from './group-shard.ts'
 
@@ -64,10 +59,7 @@ export async function fetchOffsets(
   const { requireStable } = request
   if (apiVersion >= SEVERAL_GROUPS_SINCE) {
     const groups = request.groups.map(({ groupId, topics, memberId, memberEpoch }) => {
-      const asked = topics?.map((topic) => ({
-        ...topic,
-        name: byId ? metadata.topicName(topic.topicId) : topic.name,
-      }))
+      const asked = topics?.map((topic) => ({ ...topic, name: byId ? metadata.topicName(topic.topicId) : topic.name }))
       const wanted = { groupId, asked, byId, requireStable, memberId, memberEpoch }
       return fetchGroup(routeOf(groupId), wanted, metadata)
     })
@@ -111,14 +103,11 @@ async function fetchGroup(
     if (topic === undefined) return absent(ErrorCode.UNKNOWN_TOPIC_ID)
     if (isUnstable(topic, partition)) return absent(ErrorCode.UNSTABLE_OFFSET_COMMIT)
     const entry = offsets.committed.get(groupId, topic, partition)
-    return entry === undefined || isOutlived({ topic, partition, entry })
-      ? undefined
-      : present(entry)
+    return entry === undefined || isOutlived({ topic, partition, entry }) ? undefined : present(entry)
   }
   const topics =
-    asked?.map((topic) =>
-      fetchTopic(topic, (name, partition) => answer(name, partition) ?? absent(ErrorCode.NONE)),
-    ) ?? allTopics(offsets.latest(groupId), answer, byId ? metadata : undefined)
+    asked?.map((topic) => fetchTopic(topic, (name, partition) => answer(name, partition) ?? absent(ErrorCode.NONE))) ??
+    allTopics(offsets.latest(groupId), answer, byId ? metadata : undefined)
   return { groupId, errorCode: ErrorCode.NONE, topics }
 }
 
@@ -148,10 +137,7 @@ function committedOf(
 
 function allTopics(
   keys: Iterable<CommittedEntry>,
-  answer: (
-    topic: string,
-    partition: number,
-  ) => Omit<FetchedPartition, 'partitionIndex'> | undefined,
+  answer: (topic: string, partition: number) => Omit<FetchedPartition, 'partitionIndex'> | undefined,
   ids: GroupMetadataPort | undefined,
 ): FetchedTopic[] {
   const partitions = new Map<string, FetchedPartition[]>()
@@ -175,10 +161,7 @@ function fetchTopic(
   { name, topicId, partitionIndexes }: AskedTopic,
   answer: (name: string | undefined, partition: number) => Omit<FetchedPartition, 'partitionIndex'>,
 ): FetchedTopic {
-  const partitions = partitionIndexes.map((partitionIndex) => ({
-    partitionIndex,
-    ...answer(name, partitionIndex),
-  }))
+  const partitions = partitionIndexes.map((partitionIndex) => ({ partitionIndex, ...answer(name, partitionIndex) }))
   return { name: name ?? '', topicId, partitions }
 }
 

@@ -60,10 +60,7 @@ class History {
         break
       case 'cut-off':
         rig.log.loseLeadership()
-        rig.log.truncate({
-          epoch: rig.log.epochs.epochAt(rig.log.highWatermark),
-          offset: rig.log.highWatermark,
-        })
+        rig.log.truncate({ epoch: rig.log.epochs.epochAt(rig.log.highWatermark), offset: rig.log.highWatermark })
         rig.log.lead()
         break
       case 'taken-over':
@@ -123,9 +120,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('written' as const) }) },
   {
     weight: 3,
-    arbitrary: fc.record({
-      kind: fc.constantFrom('late', 'topic-deleted', 'cut-off', 'taken-over', 'passed-on'),
-    }),
+    arbitrary: fc.record({ kind: fc.constantFrom('late', 'topic-deleted', 'cut-off', 'taken-over', 'passed-on') }),
   },
 )
 

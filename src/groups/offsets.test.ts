@@ -99,14 +99,8 @@ test('members commit in their generation, strangers do not', async () => {
   assert.equal(await error({ memberId }), 'ILLEGAL_GENERATION')
   assert.equal(await error({ memberId: 'x', generationIdOrMemberEpoch: 1 }), 'UNKNOWN_MEMBER_ID')
   assert.equal(await error({}), 'UNKNOWN_MEMBER_ID')
-  assert.equal(
-    await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 9),
-    'GROUP_ID_NOT_FOUND',
-  )
-  assert.equal(
-    await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 8),
-    'ILLEGAL_GENERATION',
-  )
+  assert.equal(await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 9), 'GROUP_ID_NOT_FOUND')
+  assert.equal(await error({ groupId: 'new', generationIdOrMemberEpoch: 1 }, 8), 'ILLEGAL_GENERATION')
 })
 
 test('each partition is checked by itself', async () => {
@@ -119,32 +113,18 @@ test('each partition is checked by itself', async () => {
   })
   const { topics } = await rig.commit({
     topics: [
-      {
-        name: 't',
-        partitions: [partition(0, 'abc'), partition(1, 'abcd'), partition(4), partition(-1)],
-      },
+      { name: 't', partitions: [partition(0, 'abc'), partition(1, 'abcd'), partition(4), partition(-1)] },
       { name: 'nope', partitions: [partition(0)] },
     ],
   })
   assert.deepEqual(
     topics.map(({ partitions }) => partitions.map(({ errorCode }) => errorName(errorCode))),
     [
-      [
-        'NONE',
-        'OFFSET_METADATA_TOO_LARGE',
-        'UNKNOWN_TOPIC_OR_PARTITION',
-        'UNKNOWN_TOPIC_OR_PARTITION',
-      ],
+      ['NONE', 'OFFSET_METADATA_TOO_LARGE', 'UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_OR_PARTITION'],
       ['UNKNOWN_TOPIC_OR_PARTITION'],
     ],
   )
-  const all = {
-    partitionIndex: 0,
-    committedOffset: 7,
-    committedLeaderEpoch: 2,
-    metadata: 'abc',
-    errorCode: 0,
-  }
+  const all = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 2, metadata: 'abc', errorCode: 0 }
   const fetched = await rig.fetch({ groupId: 'g', topics: null }, 7)
   assert.deepEqual(fetched.topics, [{ name: 't', partitions: [all] }])
 })
@@ -159,19 +139,13 @@ test('every version of commit and fetch, several groups at once, topics by id', 
     assert.equal(answer.topics[0]?.partitions[0]?.errorCode, 0)
     if (version >= 10) {
       assert.equal(answer.topics[0]?.topicId, topicId)
-      const unknown = await rig.commit(
-        { topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions }] },
-        version,
-      )
+      const unknown = await rig.commit({ topics: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partitions }] }, version)
       assert.equal(unknown.topics[0]?.partitions[0]?.errorCode, ErrorCode.UNKNOWN_TOPIC_ID)
     }
     for (let fetchVersion = 1; fetchVersion <= 10; fetchVersion++) {
       const partitionIndexes = [1, 0]
       if (fetchVersion < 8) {
-        const { topics } = await rig.fetch(
-          { groupId: 'g', topics: [{ name: 't', partitionIndexes }] },
-          fetchVersion,
-        )
+        const { topics } = await rig.fetch({ groupId: 'g', topics: [{ name: 't', partitionIndexes }] }, fetchVersion)
         assert.deepEqual(
           topics[0]?.partitions.map((one) => one.committedOffset),
           [version, -1],
@@ -217,10 +191,7 @@ test('a group is deleted with its offsets, those on their way too, once it is em
   assert.ok(one)
   await rig.sync({ memberId: one.memberId })
   await rig.commitOne(4, { memberId: one.memberId, generationIdOrMemberEpoch: 1 })
-  assert.deepEqual(await rig.delete('g', 'none'), [
-    ErrorCode.NON_EMPTY_GROUP,
-    ErrorCode.GROUP_ID_NOT_FOUND,
-  ])
+  assert.deepEqual(await rig.delete('g', 'none'), [ErrorCode.NON_EMPTY_GROUP, ErrorCode.GROUP_ID_NOT_FOUND])
   await rig.leave({ members: [{ memberId: one.memberId }] })
   rig.log.autoCommit = false
   const partitions = [{ partitionIndex: 2, committedOffset: 9, committedMetadata: '' }]
@@ -379,8 +350,7 @@ test('a coordinator whose metadata lags takes no topic for deleted that it has n
   const lagging = new GroupRig({ logs: rig.logs, time: rig.time, topics: new Map() })
   const answers: ((known: boolean) => void)[] = []
   lagging.metadataCaughtUp = () => new Promise((resolve) => answers.push(resolve))
-  const left = async () =>
-    (await lagging.fetch({ groupId: 'g', topics: null }, 7)).topics.map(({ name }) => name)
+  const left = async () => (await lagging.fetch({ groupId: 'g', topics: null }, 7)).topics.map(({ name }) => name)
   await rig.time.settle()
   assert.deepEqual(await left(), ['t'])
   // Not to be told now: asked again.
@@ -396,10 +366,7 @@ test('a coordinator whose metadata lags takes no topic for deleted that it has n
 test('offsets expire with their group, never under a member that subscribes to the topic', async () => {
   const rig = new GroupRig({ configs: { 'offsets.retention.minutes': String(24 * 60) } })
   const [one] = await rig.form(
-    rig.enter({
-      sessionTimeoutMs: 1_800_000,
-      protocols: [{ name: 'range', metadata: subscription('t') }],
-    }),
+    rig.enter({ sessionTimeoutMs: 1_800_000, protocols: [{ name: 'range', metadata: subscription('t') }] }),
   )
   assert.ok(one)
   const { memberId } = one
@@ -411,8 +378,7 @@ test('offsets expire with their group, never under a member that subscribes to t
   ]
   await rig.commit({ memberId, generationIdOrMemberEpoch: 1, topics })
   await rig.commitOne(1, { groupId: 'simple' })
-  const left = async () =>
-    (await rig.fetch({ groupId: 'g', topics: null }, 7)).topics.map(({ name }) => name)
+  const left = async () => (await rig.fetch({ groupId: 'g', topics: null }, 7)).topics.map(({ name }) => name)
   for (let elapsed = 0; elapsed < DAY_MS + 700_000; elapsed += 1_200_000) {
     await rig.time.advance(1_200_000)
     await rig.heartbeat({ memberId })
@@ -441,12 +407,7 @@ test('what a client wrote into the topic by itself harms nobody', async () => {
   const rig = new GroupRig()
   await rig.commitOne(1)
   const value = Uint8Array.of(0, 99, 1, 2, 3)
-  const keys = [
-    Uint8Array.of(0, 1, 120, 120),
-    Uint8Array.of(0, 2),
-    Uint8Array.of(0, 77),
-    Uint8Array.of(9),
-  ]
+  const keys = [Uint8Array.of(0, 1, 120, 120), Uint8Array.of(0, 2), Uint8Array.of(0, 77), Uint8Array.of(9)]
   for (const key of keys) rig.log.append(buildBatch([{ key, value, timestampMs: 0 }]))
   const commit = rig.commitOne(2)
   await rig.time.settle()

@@ -71,9 +71,7 @@ export class ShardCleanUp {
     if (!caughtUp) return shard.after(CATCH_UP_RETRY_MS, () => this.#dropOutlived())
     this.#host.isMetadataCurrent = true
     const isMissing = (topic: string): boolean => metadata.partitionCount(topic) === undefined
-    this.dropTopics(
-      (topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)),
-    )
+    this.dropTopics((topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)))
   }
 
   /** A pending offset keeps its key and its group: the tombstone would delete it too. */

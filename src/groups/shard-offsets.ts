@@ -46,10 +46,7 @@ export class ShardOffsets {
   }
 
   isPending(group: string, topic: string, partition: number): boolean {
-    return (
-      this.inFlight.get(group, topic, partition) !== undefined ||
-      this.#transactional.has(group, topic, partition)
-    )
+    return this.inFlight.get(group, topic, partition) !== undefined || this.#transactional.has(group, topic, partition)
   }
 
   /** Whether an open transaction may change the committed offset (KIP-447). */
@@ -64,8 +61,7 @@ export class ShardOffsets {
   localLead(group: string): (topic: string, partition: number, offset: number) => boolean {
     const local = new Map<string, number>()
     for (const { topic, partition, entry } of this.latest(group)) {
-      if (entry.leaderEpoch !== LINKED_OFFSET_EPOCH)
-        local.set(partitionKey(topic, partition), entry.offset)
+      if (entry.leaderEpoch !== LINKED_OFFSET_EPOCH) local.set(partitionKey(topic, partition), entry.offset)
     }
     return (topic, partition, offset) => (local.get(partitionKey(topic, partition)) ?? -1) > offset
   }

@@ -55,10 +55,7 @@ test('a static member that a new generation has answered keeps its new id, whate
   const rig = new GroupRig()
   const a = { groupInstanceId: 'a' }
   const [one, two] = await rig.form(rig.join(a), rig.enter())
-  await Promise.all([
-    rig.sync({ ...a, memberId: one!.memberId }),
-    rig.sync({ memberId: two!.memberId }),
-  ])
+  await Promise.all([rig.sync({ ...a, memberId: one!.memberId }), rig.sync({ memberId: two!.memberId })])
   rig.log.autoCommit = false
   const back = rig.join(a)
   await rig.time.advance(1_000)

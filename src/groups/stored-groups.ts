@@ -32,16 +32,11 @@ const RECORD_TYPES: ReadonlyMap<number, KnownType> = new Map(
 export function encodeShardRecord(record: ShardRecord): KeyValue {
   if (record.type !== 'keyed') return encodeGroupRecord(record)
   const { recordType, group, subject, value } = record
-  return {
-    key: recordType.encodeKey(group, subject),
-    value: value === null ? null : recordType.encodeValue(value),
-  }
+  return { key: recordType.encodeKey(group, subject), value: value === null ? null : recordType.encodeValue(value) }
 }
 
 /** Undefined for a record type that is not known here. Throws ProtocolError on a malformed record. */
-export function decodeShardRecord(
-  record: Pick<LogRecord, 'key' | 'value'>,
-): ShardRecord | undefined {
+export function decodeShardRecord(record: Pick<LogRecord, 'key' | 'value'>): ShardRecord | undefined {
   const decoded = decodeGroupRecord(record)
   if (decoded.type !== 'other') return decoded
   const { key, value } = record

@@ -9,10 +9,7 @@ import type { TransactionJoinResult } from '../replicated/transaction-ports.ts'
 import { ConsumerRig } from './testing/consumer-rig.ts'
 import { commitTransactionalOffsets, type OffsetsTransactionPort } from './txn-offset-commit.ts'
 
-const JOINED: TransactionJoinResult = {
-  kind: 'joined',
-  position: { coordinatorEpoch: 1, offset: 0 },
-}
+const JOINED: TransactionJoinResult = { kind: 'joined', position: { coordinatorEpoch: 1, offset: 0 } }
 
 async function open(configs: Record<string, string> = {}) {
   const rig = await ConsumerRig.open({ configs })
@@ -20,11 +17,7 @@ async function open(configs: Record<string, string> = {}) {
   const port: OffsetsTransactionPort = {
     join: () => Promise.resolve(JOINED),
     appenderOf: () => ({
-      beginJoin: (producer) => ({
-        ...producer,
-        leaderEpoch: asLeaderEpoch(1),
-        logEndOffset: log.logEnd.offset,
-      }),
+      beginJoin: (producer) => ({ ...producer, leaderEpoch: asLeaderEpoch(1), logEndOffset: log.logEnd.offset }),
       appendForCoordinator: (batch, options) => log.append(batch, options),
     }),
   }
@@ -36,14 +29,7 @@ async function open(configs: Record<string, string> = {}) {
   ): Promise<string> => {
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: null }]
     const topics = [{ name: 't', topicId: rig.idOf('t'), partitions }]
-    const request = {
-      transactionalId: 'x',
-      groupId: 'g',
-      producerId,
-      producerEpoch: 0,
-      topics,
-      ...input,
-    }
+    const request = { transactionalId: 'x', groupId: 'g', producerId, producerEpoch: 0, topics, ...input }
     const response = await rig.call(txnOffsetCommit, version, request, (decoded, context) =>
       commitTransactionalOffsets(rig.coordinator.route('g').shard!, decoded, context, port),
     )
@@ -54,10 +40,7 @@ async function open(configs: Record<string, string> = {}) {
     await rig.time.settle()
   }
   const stable = async (): Promise<number | string> => {
-    const { groups } = await rig.fetch({
-      groups: [{ groupId: 'g', topics: null }],
-      requireStable: true,
-    })
+    const { groups } = await rig.fetch({ groups: [{ groupId: 'g', topics: null }], requireStable: true })
     const { errorCode = 0, committedOffset = -1 } = groups[0]!.topics[0]?.partitions[0] ?? {}
     return errorCode === 0 ? committedOffset : errorName(errorCode)
   }

@@ -54,13 +54,7 @@ export async function commitTransactionalOffsets(
   let join: VerifiedJoin | undefined
   if (guard !== undefined) {
     const verifyOnly = apiVersion < IMPLICIT_JOIN_SINCE
-    const joined = await port.join({
-      transactionalId,
-      producerId,
-      producerEpoch,
-      partition,
-      verifyOnly,
-    })
+    const joined = await port.join({ transactionalId, producerId, producerEpoch, partition, verifyOnly })
     if (joined.kind === 'refused') return refuse(joinErrorCode(joined.errorCode, apiVersion))
     join = { guard, position: joined.position }
   }

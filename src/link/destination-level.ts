@@ -20,7 +20,6 @@ export class DestinationLevel {
 
   /** Throws KafkaError, RequestError. */
   async refresh(): Promise<void> {
-    if (!this.has(LAST_RELEVANT))
-      this.#level = Math.max(this.#level, await levelOfCluster(this.#destination))
+    if (!this.has(LAST_RELEVANT)) this.#level = Math.max(this.#level, await levelOfCluster(this.#destination))
   }
 }

@@ -11,34 +11,22 @@ export function declareLinkMetrics(
 ): void {
   metrics.read(
     'counter',
-    {
-      name: 'chronik_link_copied_bytes_total',
-      help: 'Bytes of record batches that this link process has copied',
-    },
+    { name: 'chronik_link_copied_bytes_total', help: 'Bytes of record batches that this link process has copied' },
     () => progress().copiedBytes,
   )
   metrics.read(
     'counter',
-    {
-      name: 'chronik_link_copied_records_total',
-      help: 'Records that this link process has copied',
-    },
+    { name: 'chronik_link_copied_records_total', help: 'Records that this link process has copied' },
     () => progress().copiedRecords,
   )
   metrics.read(
     'gauge',
-    {
-      name: 'chronik_link_skipped_topics',
-      help: 'Chosen topics of the source that this link process cannot follow',
-    },
+    { name: 'chronik_link_skipped_topics', help: 'Chosen topics of the source that this link process cannot follow' },
     () => progress().skippedTopics.size,
   )
   metrics.read(
     'gauge',
-    {
-      name: 'chronik_link_skipped_groups',
-      help: 'Groups whose offsets this link process cannot copy',
-    },
+    { name: 'chronik_link_skipped_groups', help: 'Groups whose offsets this link process cannot copy' },
     () => progress().skippedGroups.size,
   )
   metrics.readEach(
@@ -48,7 +36,6 @@ export function declareLinkMetrics(
       help: '1 if the last attempt to copy groups, acls, quotas or schemas failed, wholly or in part',
       labels: ['part'],
     },
-    () =>
-      Array.from(failing(), ([part, isFailing]) => ({ labels: [part], value: Number(isFailing) })),
+    () => Array.from(failing(), ([part, isFailing]) => ({ labels: [part], value: Number(isFailing) })),
   )
 }

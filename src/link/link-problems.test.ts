@@ -11,8 +11,7 @@ test('once the source is lost, a kind is stale before its own round has failed',
   const log = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => log }
   const problems = new LinkProblems(clock, log)
   const stale = (): string[] => problems.all.map(({ kind }) => kind)
-  for (const kind of ['topic', 'acl', 'schema'] as const)
-    problems.copied(kind, [], clock.monotonicMs())
+  for (const kind of ['topic', 'acl', 'schema'] as const) problems.copied(kind, [], clock.monotonicMs())
   await time.pass(1_000)
   assert.deepEqual(stale(), [])
 

@@ -15,8 +15,7 @@ interface Part {
   copied: { readonly monotonicMs: number; readonly text: string } | undefined
 }
 
-export const reasonOf = (error: unknown): string =>
-  error instanceof Error ? error.message : String(error)
+export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 export class LinkProblems {
   readonly #clock: Clock
@@ -42,8 +41,7 @@ export class LinkProblems {
     const known = new Set(part.problems.map((problem) => JSON.stringify(problem)))
     for (const problem of problems) {
       if (known.has(JSON.stringify(problem))) continue
-      const item =
-        problem.name === null ? {} : { [kind === 'config' ? 'topic' : kind]: problem.name }
+      const item = problem.name === null ? {} : { [kind === 'config' ? 'topic' : kind]: problem.name }
       this.#log.warn(`${KIND_TITLES[kind]}: ${problem.message}`, item)
     }
     part.problems = problems
@@ -56,12 +54,7 @@ export class LinkProblems {
 
   /** The operator has left this kind out with `option`. */
   skipped(kind: ProblemKind, option: string): void {
-    const problem = {
-      kind,
-      severity: 'warning',
-      name: null,
-      message: `not copied (${option})`,
-    } as const
+    const problem = { kind, severity: 'warning', name: null, message: `not copied (${option})` } as const
     this.#skipped.set(kind, problem)
   }
 
@@ -73,10 +66,7 @@ export class LinkProblems {
 
   isFailing(kind: ProblemKind): boolean {
     const part = this.#parts.get(kind)
-    return (
-      part?.failure !== undefined ||
-      (part?.problems ?? []).some(({ severity }) => severity === 'error')
-    )
+    return part?.failure !== undefined || (part?.problems ?? []).some(({ severity }) => severity === 'error')
   }
 
   get all(): LinkProblem[] {
@@ -94,8 +84,7 @@ export class LinkProblems {
     const outage = this.#outage
     const predatesOutage = outage !== undefined && copied.monotonicMs <= outage.sinceMs
     const reason = failure ?? (predatesOutage ? outage.reason : undefined)
-    if (reason === undefined && this.#clock.monotonicMs() - copied.monotonicMs < STALE_MS)
-      return undefined
+    if (reason === undefined && this.#clock.monotonicMs() - copied.monotonicMs < STALE_MS) return undefined
     return `stale since ${copied.text}: ${reason ?? 'a round is under way'}`
   }
 

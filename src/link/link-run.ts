@@ -132,10 +132,9 @@ export class LinkRun {
       this.copier.close()
       this.offsets.close()
       // Without this the lease expires, a little later.
-      const released = Promise.all([
-        this.writer.report(0),
-        isDraining || this.#storeProblems(0),
-      ]).catch((error: unknown) => this.#warn('release its topics', error))
+      const released = Promise.all([this.writer.report(0), isDraining || this.#storeProblems(0)]).catch(
+        (error: unknown) => this.#warn('release its topics', error),
+      )
       await unlessSlow(this.#options.source.env.timers, released, RELEASE_MS)
     }
   }
@@ -170,8 +169,7 @@ export class LinkRun {
     const { clusterId, isStandingBy } = this.#discovery
     // The process that has taken over knows better. After a failover, the last report says what was missing.
     if (clusterId === undefined || isStandingBy || this.completion.isComplete) return
-    if (this.level.has(Level.LINK_REPORTS))
-      await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
+    if (this.level.has(Level.LINK_REPORTS)) await this.#reports.write(clusterId, this.#allProblems(), leaseMs)
   }
 
   /**
@@ -196,8 +194,7 @@ export class LinkRun {
     for (const { group } of committed) unreadable.delete(group)
     this.#noteUnread(committed, unreadable, unlisted)
     const readMs = source.env.clock.monotonicMs()
-    const running = () =>
-      partitions.filter((one) => !one.isStopped && !one.owner.isDropped && one.delay === undefined)
+    const running = () => partitions.filter((one) => !one.isStopped && !one.owner.isDropped && one.delay === undefined)
     for (let waitedMs = 0; waitedMs < OFFSETS_WAIT_MS; waitedMs += POLL_MS) {
       if (running().every(({ copiedUpToMs }) => copiedUpToMs >= readMs)) break
       await this.#pause(POLL_MS)
@@ -208,27 +205,18 @@ export class LinkRun {
     await this.offsets.copy(confirmed, held, GROUP_RETRY_MS)
     if (this.#isOver) return
     const { skipped, failed } = this.offsets.outcome
-    const problems = Array.from(
-      new Map([...skipped, ...failed, ...unreadable]),
-      ([name, message]): LinkProblem => {
-        const severity = failed.has(name) || unreadable.has(name) ? 'error' : 'warning'
-        return { kind: 'group', severity, name, message: `not copied: ${message}` }
-      },
-    )
+    const problems = Array.from(new Map([...skipped, ...failed, ...unreadable]), ([name, message]): LinkProblem => {
+      const severity = failed.has(name) || unreadable.has(name) ? 'error' : 'warning'
+      return { kind: 'group', severity, name, message: `not copied: ${message}` }
+    })
     const asOfMs = Math.min(readMs, this.#confirmedOffsets.asOfMs(running()))
     this.problems.copied('group', problems, unlisted === undefined ? asOfMs : -Infinity)
     if (unlisted !== undefined) this.#fail('list all groups', 'group', unlisted)
   }
 
   /** If a coordinator did not list its groups, adds those that were known before to `unreadable`. */
-  #noteUnread(
-    committed: readonly CommittedOfGroup[],
-    unreadable: Map<string, string>,
-    unlisted: unknown,
-  ): void {
-    const linked = committed.filter(({ topics }) =>
-      topics.some(({ name }) => this.copier.topics.has(name)),
-    )
+  #noteUnread(committed: readonly CommittedOfGroup[], unreadable: Map<string, string>, unlisted: unknown): void {
+    const linked = committed.filter(({ topics }) => topics.some(({ name }) => this.copier.topics.has(name)))
     const read = new Set(committed.map(({ group }) => group))
     for (const group of this.#knownGroups) {
       if (unlisted !== undefined && !read.has(group) && !unreadable.has(group))
@@ -262,9 +250,7 @@ export class LinkRun {
   }
 
   #warn(task: string, error: unknown): void {
-    this.#quietLog.warn(`the link could not ${task}`, {
-      reason: reasonOf(error),
-    })
+    this.#quietLog.warn(`the link could not ${task}`, { reason: reasonOf(error) })
   }
 
   #pause(delayMs: number, isDue = () => false): Promise<void> {

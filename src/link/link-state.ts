@@ -36,28 +36,19 @@ export async function describeLinks(
   return (await readLinkStates(destination, options)).topics
 }
 
-export function readLinkStates(
-  destination: Cluster,
-  { includePartitions = true } = {},
-): Promise<LinkStates> {
+export function readLinkStates(destination: Cluster, { includePartitions = true } = {}): Promise<LinkStates> {
   return atController(destination, true, async (connection) => {
     if (connection.versionOf(messages.describeLinksApi) === undefined) {
       throw new LinkError(
         'the destination does not support cluster links: it must be a Chronik cluster whose nodes are all upgraded',
       )
     }
-    const { errorCode, topics, reports } = await connection.request(
-      messages.describeLinksApi,
-      () => ({
-        includePartitions,
-      }),
-    )
+    const { errorCode, topics, reports } = await connection.request(messages.describeLinksApi, () => ({
+      includePartitions,
+    }))
     throwIfError(errorCode, 'linked topics')
     const linked = topics
-      .map((topic) => ({
-        ...topic,
-        partitions: new Map(topic.partitions.map((one) => [one.index, one])),
-      }))
+      .map((topic) => ({ ...topic, partitions: new Map(topic.partitions.map((one) => [one.index, one])) }))
       .toSorted((a, b) => (a.name < b.name ? -1 : 1))
     return { topics: linked, reports }
   })
@@ -68,23 +59,17 @@ export async function alterLinks(
   destination: Cluster,
   changes: readonly AskedChange[],
 ): Promise<Map<string, KafkaError>> {
-  assert(
-    new Set(changes.map(({ name }) => name)).size === changes.length,
-    'two link changes name one topic',
-  )
+  assert(new Set(changes.map(({ name }) => name)).size === changes.length, 'two link changes name one topic')
   const refusals = new Map<string, KafkaError>()
   for (let pending of inRequests(changes)) {
     await atController(destination, true, async (connection) => {
-      const { results } = await connection.request(messages.alterLinksApi, () => ({
-        changes: pending,
-      }))
+      const { results } = await connection.request(messages.alterLinksApi, () => ({ changes: pending }))
       let undecided: KafkaError | undefined
       pending = pending.filter(({ name }, i) => {
         const { errorCode, errorMessage } = results[i]!
         if (errorCode === ErrorCode.NONE) return false
         const error = new KafkaError(errorCode, `topic ${name}`, errorMessage)
-        if (errorCode === ErrorCode.UNSUPPORTED_VERSION)
-          throw new LinkError(errorMessage ?? error.message)
+        if (errorCode === ErrorCode.UNSUPPORTED_VERSION) throw new LinkError(errorMessage ?? error.message)
         if (errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) {
           throw new LinkError('a link needs the Alter ACL on the destination cluster')
         }

@@ -36,9 +36,7 @@ export interface LinkOptions {
   /** False: the source's groups are not even listed. Default: true. */
   readonly copiesGroups?: boolean
   /** By name; a text says why the topic can't be linked. Topics that are left out are asked for again. */
-  readonly planTopics: (
-    topics: readonly TopicInfo[],
-  ) => Promise<ReadonlyMap<string, TopicPlan | string>>
+  readonly planTopics: (topics: readonly TopicInfo[]) => Promise<ReadonlyMap<string, TopicPlan | string>>
   /** The memory for records of partitions that can't be written. Default: 256 MiB. */
   readonly parkedBytesMax?: number
   readonly bytesPerSecondMax?: number | undefined

@@ -20,13 +20,7 @@ import { Drain } from './switchover/drain.ts'
 import { releaseTopics } from './switchover/release.ts'
 import { lastingObstacles, SourceWatch } from './switchover/source-watch.ts'
 
-const NOTHING_COPIED = {
-  groups: 0,
-  skippedGroups: new Map<string, string>(),
-  notLinked: [],
-  late: [],
-  problems: [],
-}
+const NOTHING_COPIED = { groups: 0, skippedGroups: new Map<string, string>(), notLinked: [], late: [], problems: [] }
 
 /** Makes the topics writable as they are, without the source. */
 export async function failover(options: FailoverOptions): Promise<Promotion> {
@@ -53,9 +47,7 @@ export async function promote(options: PromoteOptions): Promise<Promotion> {
   const resumed = await releaseTopics(destination, inPhase(links, LinkPhase.promoting))
   const linked = inPhase(links, LinkPhase.linked)
   if (linked.length === 0) return finished({ ...NOTHING_COPIED, ...resumed, alreadyPromoted })
-  const listed = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
-    readSourceTopics(options),
-  )
+  const listed = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () => readSourceTopics(options))
   refuseIfAny(linked.flatMap((link) => lastingObstacles(link, listed)))
   const drained = await drainAndRelease(options, linked)
   const names = new Set(links.map(({ name }) => name))
@@ -65,9 +57,7 @@ export async function promote(options: PromoteOptions): Promise<Promotion> {
     unfinished: new Map([...resumed.unfinished, ...drained.unfinished]),
     promoted: [...resumed.promoted, ...drained.promoted],
     aborted: [...resumed.aborted, ...drained.aborted],
-    notLinked: [...listed.topics.keys(), ...listed.unreadable.keys()]
-      .filter((name) => !names.has(name))
-      .toSorted(),
+    notLinked: [...listed.topics.keys(), ...listed.unreadable.keys()].filter((name) => !names.has(name)).toSorted(),
   })
 }
 
@@ -94,19 +84,10 @@ async function drainAndRelease(
     // Only the source could fence its producers, and the link never writes to it.
     const late = await changes().catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error)
-      options.log.warn(
-        'the topics are promoted, but the source could not be checked for late writes',
-        { reason },
-      )
+      options.log.warn('the topics are promoted, but the source could not be checked for late writes', { reason })
       return []
     })
-    return {
-      ...released,
-      late,
-      problems,
-      groups: drain.groups.copied,
-      skippedGroups: drain.groups.skipped,
-    }
+    return { ...released, late, problems, groups: drain.groups.copied, skippedGroups: drain.groups.skipped }
   } finally {
     await drain.close()
   }

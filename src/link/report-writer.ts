@@ -1,12 +1,7 @@
 // Stores a link's problems in the destination's metadata, where status commands, the console and the nodes' metrics find them.
 
 import { assert } from '../base/assert.ts'
-import {
-  type LinkProblem,
-  REPORT_LENGTH_MAX,
-  reportLength,
-  summarize,
-} from '../base/link-report.ts'
+import { type LinkProblem, REPORT_LENGTH_MAX, reportLength, summarize } from '../base/link-report.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { alterLinks } from './link-state.ts'
 import type { LinkOptions } from './link-types.ts'
@@ -23,11 +18,7 @@ export class ReportWriter {
   }
 
   /** Needs `Level.LINK_REPORTS`. A lease of 0 says that the process ends. Throws as `alterLinks` does. */
-  async write(
-    sourceClusterId: string,
-    all: readonly LinkProblem[],
-    leaseMs: number,
-  ): Promise<void> {
+  async write(sourceClusterId: string, all: readonly LinkProblem[], leaseMs: number): Promise<void> {
     const { destination, selection = '' } = this.#options
     const problems = summarize(all)
     assert(reportLength(problems) <= REPORT_LENGTH_MAX, 'a link report exceeds its limit')

@@ -28,9 +28,7 @@ function withWorld(body: (world: World) => Promise<void>): Promise<void> {
   const s3 = new SimS3(simulation)
   const env = simulation.host('node').boot()
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(SIM_S3_CONFIGS)) })
-  return simulation.settle(
-    openObjectStore(configs, env).then((store) => body({ s3, store: store!, env, simulation })),
-  )
+  return simulation.settle(openObjectStore(configs, env).then((store) => body({ s3, store: store!, env, simulation })))
 }
 
 /** Ranges come with the right headers and the wrong bytes. */
@@ -45,9 +43,7 @@ function garbleRanges({ server }: SimS3): void {
 function refuse({ server }: SimS3, methods: readonly string[]): void {
   const own = server.answer.bind(server)
   server.answer = (request) =>
-    methods.includes(request.method)
-      ? server.refusal(new S3Answer(403, 'AccessDenied'))
-      : own(request)
+    methods.includes(request.method) ? server.refusal(new S3Answer(403, 'AccessDenied')) : own(request)
 }
 
 test('a store is checked once, and only old probes are removed', () =>
@@ -85,10 +81,7 @@ test('a store that ignores ranges or forbids deletions is used with a warning', 
   withWorld(async ({ s3, store }) => {
     s3.faults.ignoredRange = 1
     refuse(s3, ['DELETE'])
-    assert.match(
-      (await store.checkWriting()).join('\n'),
-      /be deleted.*\n.*ignores the Range header/,
-    )
+    assert.match((await store.checkWriting()).join('\n'), /be deleted.*\n.*ignores the Range header/)
   }))
 
 test('reading is checked with read-only credentials, and a damaged object does not fail it', () =>
@@ -135,8 +128,5 @@ test('a node logs once that the check failed, and again when it passes', () =>
     s3.faults.isForbidden = false
     await pass(150_000)
     stop()
-    assert.deepEqual(lines, [
-      'the object store failed its check',
-      'the object store passed its check',
-    ])
+    assert.deepEqual(lines, ['the object store failed its check', 'the object store passed its check'])
   }))

@@ -4,13 +4,7 @@
 
 import type { Env } from '../env/env.ts'
 import { objectBody } from './object-body.ts'
-import {
-  type ByteRange,
-  type ObjectBody,
-  type ObjectList,
-  type ObjectStore,
-  ObjectStoreError,
-} from './object-store.ts'
+import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
 export interface CheckedStoreOptions {
   readonly store: ObjectStore
@@ -54,10 +48,7 @@ export class CheckedStore implements ObjectStore {
   checkWriting(): Promise<readonly string[]> {
     this.#checking ??= this.#tryProbe().catch((error: unknown) => {
       this.#checking = undefined
-      throw failedCheck(
-        error,
-        'nothing is written to the object store until it passes its read/write check',
-      )
+      throw failedCheck(error, 'nothing is written to the object store until it passes its read/write check')
     })
     return this.#checking
   }
@@ -102,9 +93,7 @@ export class CheckedStore implements ObjectStore {
     // Listings may lag, so the check does not expect the probe in one.
     const { objects } = await this.#store.list(this.#prefix)
     const oldMs = this.#options.env.clock.nowMs() - LEFT_PROBE_MS
-    const left = objects.filter(
-      (one) => one.modifiedMs < oldMs && PROBE_ID.test(one.name.slice(this.#prefix.length)),
-    )
+    const left = objects.filter((one) => one.modifiedMs < oldMs && PROBE_ID.test(one.name.slice(this.#prefix.length)))
     await this.#store.put(name, objectBody(bytes))
     const warnings: string[] = []
     try {
@@ -159,10 +148,7 @@ export class CheckedStore implements ObjectStore {
       if (isCode(error, 'not-found')) return
       throw error
     }
-    throw new ObjectStoreError(
-      'refused',
-      `the store returns data for ${name}, which does not exist`,
-    )
+    throw new ObjectStoreError('refused', `the store returns data for ${name}, which does not exist`)
   }
 }
 

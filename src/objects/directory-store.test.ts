@@ -7,12 +7,7 @@ import type { Env } from '../env/env.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { temporaryDirectory } from '../env/node/temporary-directory.ts'
 import { Simulation } from '../env/sim/simulation.ts'
-import {
-  CONTRACT_PAGE_OBJECTS,
-  failsAs,
-  objectStoreContract,
-  testBytes,
-} from './contract/object-store-contract.ts'
+import { CONTRACT_PAGE_OBJECTS, failsAs, objectStoreContract, testBytes } from './contract/object-store-contract.ts'
 import { DirectoryStore } from './directory-store.ts'
 import { objectBody } from './object-body.ts'
 
@@ -30,9 +25,7 @@ objectStoreContract('directory', async (body) => {
 objectStoreContract('simulated directory', (body) => {
   const simulation = new Simulation(1)
   const env = simulation.host('a').boot()
-  return simulation.settle(
-    env.disk.makeDirectory('/store').then(() => body(new DirectoryStore('/store', env, PAGES))),
-  )
+  return simulation.settle(env.disk.makeDirectory('/store').then(() => body(new DirectoryStore('/store', env, PAGES))))
 })
 
 test('an object that was written outlives a power cut, and no other is seen in parts', async () => {
@@ -41,9 +34,7 @@ test('an object that was written outlives a power cut, and no other is seen in p
     const simulation = new Simulation(seed)
     const host = simulation.host('a')
     const first = host.boot()
-    await simulation.settle(
-      first.disk.makeDirectory('/store').then(() => first.disk.syncDirectory('/')),
-    )
+    await simulation.settle(first.disk.makeDirectory('/store').then(() => first.disk.syncDirectory('/')))
     let steps = simulation.chance.below(70)
     host.onDiskStep = () => {
       if (steps-- === 0) host.powerCut()
@@ -104,10 +95,7 @@ test('what a node left that ended while it wrote goes after a day', async () => 
       await disk.makeDirectory('/store/.unfinished')
       await (await disk.open('/store/.unfinished/left', 'create')).close()
       const put = (name: string) =>
-        new DirectoryStore('/store', { disk, clock, random }).put(
-          name,
-          objectBody(new Uint8Array(1)),
-        )
+        new DirectoryStore('/store', { disk, clock, random }).put(name, objectBody(new Uint8Array(1)))
       await put('a')
       assert.equal(await unfinished(), 1)
       host.skewMs = 25 * 3_600_000
@@ -136,9 +124,7 @@ function withDisk(
   const simulation = new Simulation(1)
   const env = simulation.host('a').boot()
   const changed = change(env.disk)
-  const disk = new Proxy(env.disk, {
-    get: (own, key: keyof Disk) => changed[key] ?? own[key].bind(own),
-  })
+  const disk = new Proxy(env.disk, { get: (own, key: keyof Disk) => changed[key] ?? own[key].bind(own) })
   const store = new DirectoryStore('/mnt/store', { ...env, disk })
   return simulation.settle(env.disk.makeDirectory('/mnt/store').then(() => body(store, env)))
 }

@@ -127,10 +127,7 @@ export class DirectoryStore implements ObjectStore {
       // If the file system went away meanwhile, the listing lacks what was not visited yet.
       await this.#checkRoot()
       const aheadMs = this.#aheadMs
-      return {
-        objects: objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs })),
-        more,
-      }
+      return { objects: objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs })), more }
     })
   }
 
@@ -166,8 +163,7 @@ export class DirectoryStore implements ObjectStore {
   async #confirm(name: string, bytes: number): Promise<void> {
     const found = await this.#disk.stat(`${this.#root}/${name}`)
     if (found?.kind === 'file' && found.bytes === bytes) return
-    const defect =
-      found === undefined ? 'does not exist' : `has ${found.bytes} bytes instead of ${bytes}`
+    const defect = found === undefined ? 'does not exist' : `has ${found.bytes} bytes instead of ${bytes}`
     throw new ObjectStoreError('unavailable', `write ${name}: the file ${defect} afterwards`)
   }
 
@@ -220,17 +216,12 @@ export class DirectoryStore implements ObjectStore {
   }
 
   /** `whatMissing`: what it means that something is not there, but for the root itself. */
-  async #doing<T>(
-    what: string,
-    work: () => Promise<T>,
-    whatMissing: ObjectStoreErrorCode = 'unavailable',
-  ): Promise<T> {
+  async #doing<T>(what: string, work: () => Promise<T>, whatMissing: ObjectStoreErrorCode = 'unavailable'): Promise<T> {
     try {
       return await work()
     } catch (error) {
       // A body that is read from a disk may fail as well, and is no affair of the store.
-      if (!(error instanceof DiskError) || !`${error.path}/`.startsWith(`${this.#root}/`))
-        throw error
+      if (!(error instanceof DiskError) || !`${error.path}/`.startsWith(`${this.#root}/`)) throw error
       if (error.code === 'ENOENT') await this.#checkRoot()
       const advice = error.code === 'EACCES' ? PERMISSIONS_ADVICE : ''
       throw new ObjectStoreError(codeOf(error, whatMissing), `${what}: ${error.message}${advice}`)

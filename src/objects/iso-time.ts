@@ -11,8 +11,7 @@ export function isoTimeOf(timeMs: number): string {
   const inDayMs = timeMs - days * DAY_MS
   const { year, month, day } = dateOf(days)
   const time = [inDayMs / 3_600_000, (inDayMs / 60_000) % 60, (inDayMs / 1000) % 60]
-  const padded = (value: number, digits = 2): string =>
-    String(Math.floor(value)).padStart(digits, '0')
+  const padded = (value: number, digits = 2): string => String(Math.floor(value)).padStart(digits, '0')
   return (
     `${padded(year, 4)}-${padded(month)}-${padded(day)}` +
     `T${time.map((value) => padded(value)).join(':')}.${padded(inDayMs % 1000, 3)}Z`

@@ -1,11 +1,6 @@
 // A folder of a bucket as a store of its own: who has it names objects in it, and reaches nothing beside it.
 
-import {
-  type ByteRange,
-  type ObjectBody,
-  type ObjectList,
-  type ObjectStore,
-} from './object-store.ts'
+import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore } from './object-store.ts'
 
 export class ObjectFolder implements ObjectStore {
   readonly #store: ObjectStore
@@ -35,9 +30,6 @@ export class ObjectFolder implements ObjectStore {
       this.#path + prefix,
       after === undefined ? undefined : this.#path + after,
     )
-    return {
-      objects: objects.map((object) => ({ ...object, name: object.name.slice(length) })),
-      more,
-    }
+    return { objects: objects.map((object) => ({ ...object, name: object.name.slice(length) })), more }
   }
 }

@@ -31,14 +31,9 @@ test('requests are counted with their outcome, their bytes and their time', asyn
     metrics.sum('chronik_object_store_requests_total', { request, outcome })
   const counted = [requests('put', 'ok'), requests('get', 'ok'), requests('get', 'not-found')]
   assert.deepEqual(counted, [1, 1, 1])
-  const failed = [
-    requests('list', 'refused'),
-    requests('delete', 'refused'),
-    requests('put', 'failed'),
-  ]
+  const failed = [requests('list', 'refused'), requests('delete', 'refused'), requests('put', 'failed')]
   assert.deepEqual(failed, [1, 1, 1])
-  const bytes = (direction: string) =>
-    metrics.sum('chronik_object_store_bytes_total', { direction })
+  const bytes = (direction: string) => metrics.sum('chronik_object_store_bytes_total', { direction })
   assert.deepEqual([bytes('written'), bytes('read')], [1000, 30])
   const durations = 'chronik_object_store_request_duration_seconds'
   assert.equal(metrics.observations(durations, { request: 'get' })?.count, 2)

@@ -4,13 +4,7 @@ import { SECONDS } from '../base/metrics/buckets.ts'
 import type { Histogram } from '../base/metrics/histogram.ts'
 import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
 import type { Clock } from '../env/env.ts'
-import {
-  type ByteRange,
-  type ObjectBody,
-  type ObjectList,
-  type ObjectStore,
-  ObjectStoreError,
-} from './object-store.ts'
+import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 
 /** Made by every node, so that its metrics are there before it has a store. */
 export class ObjectStoreMetrics {

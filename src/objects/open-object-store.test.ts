@@ -48,10 +48,7 @@ test('settings that do not go together are refused with what to do', () => {
   refused({ ...S3, ...KEYS, 'chronik.s3.credentials.token.file': '/x' }, /no effect without/)
   refused({ ...S3, ...KEYS, 'chronik.s3.encryption.key.id': 'x' }, /encryption=aws:kms/)
   refused({ ...S3, ...KEYS, 'chronik.s3.endpoint': 's3.example.org' }, /give https:\/\/host/)
-  refused(
-    { ...S3, ...KEYS, 'chronik.s3.endpoint': 'https://host/bucket' },
-    /without? the path|out the path/,
-  )
+  refused({ ...S3, ...KEYS, 'chronik.s3.endpoint': 'https://host/bucket' }, /without? the path|out the path/)
   refused({ ...S3, ...KEYS, 'chronik.s3.storage.class': 'GLACIER' }, /must be restored before/)
   assert.equal(validateBrokerConfigs(Object.entries({ ...S3, ...KEYS })), undefined)
 })
@@ -83,10 +80,7 @@ test('objects lie where the settings say, encrypted as they say', async () => {
       await store.put('c', objectBody(new Uint8Array(1)))
       const { headers } = s3.server.objects.get('a/b/c')!
       assert.equal(headers['x-amz-server-side-encryption'], 'aws:kms')
-      assert.equal(
-        headers['x-amz-server-side-encryption-aws-kms-key-id'],
-        'arn:aws:kms:here:1:key/2',
-      )
+      assert.equal(headers['x-amz-server-side-encryption-aws-kms-key-id'], 'arn:aws:kms:here:1:key/2')
       assert.equal(headers['x-amz-storage-class'], 'STANDARD_IA')
       await env.disk.makeDirectory('/shared/store')
       const directory = await opened({ 'chronik.object.store': 'file:///shared/store/' }, env)
@@ -130,11 +124,7 @@ test('an address that hands out keys is asked again before they expire', async (
   const env = host.boot()
   const asked: string[] = []
   let isBroken = false
-  const answer = (text: string) => ({
-    status: 200,
-    headers: {},
-    body: new TextEncoder().encode(text),
-  })
+  const answer = (text: string) => ({ status: 200, headers: {}, body: new TextEncoder().encode(text) })
   simulation.host('cloud').answerHttp(80, ({ url, method = 'GET', headers = {} }) => {
     const { pathname } = new URL(url)
     asked.push(`${method} ${pathname}`)
@@ -154,8 +144,7 @@ test('an address that hands out keys is asked again before they expire', async (
     )
   })
   const url = 'http://cloud/latest/meta-data/iam/security-credentials/'
-  const later = (minutes: number) =>
-    new Promise<void>((resolve) => void env.timers.after(minutes * 60_000, resolve))
+  const later = (minutes: number) => new Promise<void>((resolve) => void env.timers.after(minutes * 60_000, resolve))
   await simulation.settle(
     (async () => {
       const store = await opened({ ...S3, 'chronik.s3.credentials.url': url }, env)

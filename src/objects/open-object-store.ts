@@ -66,8 +66,7 @@ export function s3OptionsOf(
   }
 }
 
-const regionOf = (configs: ObjectStoreConfigs): string =>
-  configs['chronik.s3.region'] || 'us-east-1'
+const regionOf = (configs: ObjectStoreConfigs): string => configs['chronik.s3.region'] || 'us-east-1'
 
 const awsEndpoint = (service: 's3' | 'sts', region: string): string =>
   `https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`
@@ -97,18 +96,12 @@ async function keySourceOf(
   }
   const { keysOfAddress, keysOfFile } = await import('./s3-key-sources.ts')
   const file = configs['chronik.s3.credentials.file']
-  const from = {
-    url: configs['chronik.s3.credentials.url'],
-    tokenFile: configs['chronik.s3.credentials.token.file'],
-  }
+  const from = { url: configs['chronik.s3.credentials.url'], tokenFile: configs['chronik.s3.credentials.token.file'] }
   const read = () => (file === '' ? keysOfAddress(from, env) : keysOfFile(file, env))
   return new RenewedKeys(read, env.clock)
 }
 
-async function authoritiesOf(
-  configs: ObjectStoreConfigs,
-  { disk }: ObjectStoreEnv,
-): Promise<Uint8Array | undefined> {
+async function authoritiesOf(configs: ObjectStoreConfigs, { disk }: ObjectStoreEnv): Promise<Uint8Array | undefined> {
   const path = configs['chronik.s3.truststore.location']
   if (path === '') return undefined
   try {

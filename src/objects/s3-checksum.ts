@@ -17,11 +17,7 @@ export interface S3Checksum {
 }
 
 /** Reads all of the range. */
-export async function checksumOf(
-  body: ObjectBody,
-  range: ByteRange,
-  kind: S3Options['checksum'],
-): Promise<S3Checksum> {
+export async function checksumOf(body: ObjectBody, range: ByteRange, kind: S3Options['checksum']): Promise<S3Checksum> {
   const md5 = kind === 'md5' ? createHash('md5') : undefined
   let crc = 0
   for await (const chunk of chunksOf(body, range)) {

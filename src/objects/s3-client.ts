@@ -8,14 +8,7 @@ import type { ByteRange } from './object-store.ts'
 import { refusalOf, refusalOfDefect, refusalOfNetwork, type S3Refusal } from './s3-errors.ts'
 import type { KeySource } from './s3-keys.ts'
 import type { S3Options } from './s3-options.ts'
-import {
-  encodedPath,
-  encodedQuery,
-  sha256,
-  signedHeaders,
-  type S3Keys,
-  UNSIGNED_PAYLOAD,
-} from './s3-signature.ts'
+import { encodedPath, encodedQuery, sha256, signedHeaders, type S3Keys, UNSIGNED_PAYLOAD } from './s3-signature.ts'
 import { isDocument, rootOf } from './s3-xml.ts'
 
 export interface S3Request {
@@ -123,10 +116,7 @@ export class S3Client {
 
   async #sendOnce(request: S3Request, keys: S3Keys): Promise<OutgoingAnswer | S3Refusal> {
     const { doing, method, name, query = {}, body, range } = request
-    const headers = {
-      ...request.headers,
-      ...(range && { range: `bytes=${range.from}-${range.to - 1}` }),
-    }
+    const headers = { ...request.headers, ...(range && { range: `bytes=${range.from}-${range.to - 1}` }) }
     const { bucket, isInPath, prefix, region, authorities, usesProxy = false } = this.options
     const key = name === undefined ? '' : `${prefix}${name}`
     const target = {
@@ -158,8 +148,7 @@ export class S3Client {
       })
       const isQuick = this.#env.clock.monotonicMs() - startMs < PAUSE_MS / 2
       if (asks && isQuick && answer.status < 300) this.#uploadPauseMs = PAUSE_MS
-      if (range !== undefined && isWholeObject(answer) && answer.body.length > 0)
-        this.hasIgnoredRange = true
+      if (range !== undefined && isWholeObject(answer) && answer.body.length > 0) this.hasIgnoredRange = true
       return (await this.#refusalOf(answer, request)) ?? answer
     } catch (error) {
       if (!(error instanceof NetError)) throw error

@@ -65,8 +65,7 @@ export class S3Deletion {
       doing: `delete ${name}`,
       method: 'DELETE',
       name,
-      defectOf: ({ body }) =>
-        body.length === 0 ? undefined : 'it has a body, which S3 does not send',
+      defectOf: ({ body }) => (body.length === 0 ? undefined : 'it has a body, which S3 does not send'),
     })
     if (!('status' in outcome) && outcome.error.code !== 'not-found') throw outcome.error
   }

@@ -68,16 +68,12 @@ async function answering(
 test("the store's own error is passed on, without control characters", () => {
   const xml = '<Error><Code>AccessDenied</Code><Message>no kms:Decrypt&#27;[2J</Message></Error>'
   const { error: told } = refusalOf(answer(403, xml, { 'x-amz-request-id': 'R1' }), READ, PLACE)
-  assert.match(
-    told.message,
-    /AccessDenied, no kms:Decrypt \[2J \(status 403, request id R1\); check/,
-  )
+  assert.match(told.message, /AccessDenied, no kms:Decrypt \[2J \(status 403, request id R1\); check/)
 })
 
 test('a store is left alone for as long as it says', () =>
   answering(
-    (_, count) =>
-      count === 1 ? answer(503, error('SlowDown'), { 'retry-after': '7' }) : undefined,
+    (_, count) => (count === 1 ? answer(503, error('SlowDown'), { 'retry-after': '7' }) : undefined),
     async ({ s3, simulation }) => {
       await s3.storeOf(simulation.host('node').boot()).list('')
       assert.ok(simulation.nowMs >= 7_000 && simulation.nowMs < 8_000, `${simulation.nowMs} ms`)
@@ -86,8 +82,7 @@ test('a store is left alone for as long as it says', () =>
 
 test('an upload that fails under a status of success is completed again', () =>
   answering(
-    (asked, count) =>
-      asked === 'POST uploadId' && count < 6 ? answer(200, error('InternalError')) : undefined,
+    (asked, count) => (asked === 'POST uploadId' && count < 6 ? answer(200, error('InternalError')) : undefined),
     async ({ s3, simulation }) => {
       const store = s3.storeOf(simulation.host('node').boot(), { partBytes: 1000 })
       await store.put('a', objectBody(new Uint8Array(2000)))
@@ -99,9 +94,7 @@ test('of many that are deleted, those that the store names are deleted by themse
   answering(
     (asked) => {
       const refused = '<Error><Key>b</Key><Code>InternalError</Code></Error>'
-      return asked === 'POST delete'
-        ? answer(200, `<DeleteResult>${refused}</DeleteResult>`)
-        : undefined
+      return asked === 'POST delete' ? answer(200, `<DeleteResult>${refused}</DeleteResult>`) : undefined
     },
     async ({ s3, simulation }) => {
       const store = s3.storeOf(simulation.host('node').boot())
@@ -113,8 +106,7 @@ test('of many that are deleted, those that the store names are deleted by themse
 
 test('a part of another length or place than was asked for is not taken', () =>
   answering(
-    (asked) =>
-      asked === 'GET ' ? answer(206, 'abc', { 'content-range': 'bytes 2-5/10' }) : undefined,
+    (asked) => (asked === 'GET ' ? answer(206, 'abc', { 'content-range': 'bytes 2-5/10' }) : undefined),
     async ({ s3, simulation }) => {
       const store = s3.storeOf(simulation.host('node').boot())
       await store.put('a', objectBody(new Uint8Array(10)))
@@ -142,9 +134,7 @@ test('a large object is written once there are keys again', () =>
       let isAway = true
       const store = s3.storeOf(simulation.host('node').boot(), { partBytes: 1000 }, (keys) => ({
         current: () =>
-          isAway
-            ? Promise.reject(new ObjectStoreError('unavailable', 'nobody hands out keys'))
-            : Promise.resolve(keys),
+          isAway ? Promise.reject(new ObjectStoreError('unavailable', 'nobody hands out keys')) : Promise.resolve(keys),
         renew: () => Promise.resolve(false),
       }))
       const put = (): Promise<void> => store.put('a', objectBody(new Uint8Array(2000)))

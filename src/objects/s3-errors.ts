@@ -36,11 +36,7 @@ interface Meaning {
 
 const KEYS_SETTINGS =
   'chronik.s3.access.key.id and chronik.s3.secret.access.key, or the keys in chronik.s3.credentials.file'
-const refusedKeys = (advice: (place: Place) => string): Meaning => ({
-  code: 'refused',
-  isAboutKeys: true,
-  advice,
-})
+const refusedKeys = (advice: (place: Place) => string): Meaning => ({ code: 'refused', isAboutKeys: true, advice })
 
 const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
   Object.entries<Meaning>({
@@ -52,12 +48,8 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
       advice: ({ bucket, endpoint }) =>
         `there is no bucket ${bucket} at ${endpoint}: create it, or correct chronik.object.store or --store`,
     },
-    InvalidAccessKeyId: refusedKeys(
-      () => `the store does not know the access key: check ${KEYS_SETTINGS}`,
-    ),
-    SignatureDoesNotMatch: refusedKeys(
-      () => `the secret does not belong to the access key: check ${KEYS_SETTINGS}`,
-    ),
+    InvalidAccessKeyId: refusedKeys(() => `the store does not know the access key: check ${KEYS_SETTINGS}`),
+    SignatureDoesNotMatch: refusedKeys(() => `the secret does not belong to the access key: check ${KEYS_SETTINGS}`),
     ExpiredToken: refusedKeys(() => 'the credentials have expired: renew them'),
     InvalidToken: refusedKeys(() => 'the session token is invalid: renew the credentials'),
     AccessDenied: refusedKeys(
@@ -92,8 +84,7 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
 function wrongRegion({ bucket, region }: Place, xml: string, told?: string): string {
   const right = told ?? elementOf(xml, 'Region')
   const place = elementOf(xml, 'Endpoint')
-  if (right !== undefined)
-    return `bucket ${bucket} is in region ${right}: set chronik.s3.region=${right}`
+  if (right !== undefined) return `bucket ${bucket} is in region ${right}: set chronik.s3.region=${right}`
   const where = place === undefined ? '' : `; the store names ${place}`
   return `bucket ${bucket} is not in region ${region}: correct chronik.s3.region or chronik.s3.endpoint${where}`
 }
@@ -136,8 +127,7 @@ export function serverText(text: string): string {
 /** For a response without an error code, such as every response to HEAD. */
 function reasonOf(status: number, method: string, text: string): string {
   // A bare 404 to a GET may come from a load balancer without a backend. Callers act on `not-found`, so that needs S3's own word.
-  if (status === 404 && text === '' && (method === 'HEAD' || method === 'DELETE'))
-    return 'NoSuchKey'
+  if (status === 404 && text === '' && (method === 'HEAD' || method === 'DELETE')) return 'NoSuchKey'
   if (status === 403) return 'AccessDenied'
   if (status === 416) return 'InvalidRange'
   if (status === 301 || status === 307) return 'PermanentRedirect'
@@ -147,10 +137,7 @@ function reasonOf(status: number, method: string, text: string): string {
 function meaningOf(status: number, text: string): Meaning {
   if (status === 429 || status === 503) return { code: 'unavailable', retry: 'slowly' }
   const isTransient =
-    status < 300 ||
-    status === 408 ||
-    (status === 404 && text === '') ||
-    (status >= 500 && status !== 501)
+    status < 300 || status === 408 || (status === 404 && text === '') || (status >= 500 && status !== 501)
   return isTransient ? { code: 'unavailable', retry: 'soon' } : { code: 'refused' }
 }
 

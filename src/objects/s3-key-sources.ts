@@ -22,10 +22,7 @@ export function readKeysFile(text: string): ReadKeys | undefined {
   const profile = profiles.find((part) => /^\s*\[\s*default\s*\]/.test(part)) ?? profiles[0] ?? ''
   const value = (name: string): string | undefined =>
     new RegExp(`^\\s*${name}\\s*=\\s*(\\S+)\\s*$`, 'm').exec(profile)?.[1]
-  const [accessKeyId, secretAccessKey] = [
-    value('aws_access_key_id'),
-    value('aws_secret_access_key'),
-  ]
+  const [accessKeyId, secretAccessKey] = [value('aws_access_key_id'), value('aws_secret_access_key')]
   if (accessKeyId === undefined || secretAccessKey === undefined) return undefined
   const sessionToken = value('aws_session_token')
   return { keys: { accessKeyId, secretAccessKey, sessionToken }, expiresMs: undefined }
@@ -54,12 +51,8 @@ export async function keysOfAddress(
       const text = new TextDecoder().decode(body)
       if (status === 200 && text.trim() !== '') return text
       // The body of an error may echo the request's token, and any other may hold credentials.
-      const said =
-        status >= 400 ? `: ${serverText(withoutTokens(text, more.headers))}` : ' and no credentials'
-      throw new ObjectStoreError(
-        'unavailable',
-        `${setting}: ${at} responded with status ${status}${said}`,
-      )
+      const said = status >= 400 ? `: ${serverText(withoutTokens(text, more.headers))}` : ' and no credentials'
+      throw new ObjectStoreError('unavailable', `${setting}: ${at} responded with status ${status}${said}`)
     } catch (error) {
       if (!(error instanceof NetError)) throw error
       throw new ObjectStoreError('unavailable', `${setting}: ${at}: ${error.message}`)
@@ -81,18 +74,12 @@ export async function keysOfAddress(
   const role = url.endsWith('/') ? (await ask(url, { headers })).trim() : ''
   const read = readKeysAnswer(await ask(`${url}${role}`, { headers }))
   if (read !== undefined) return read
-  throw new ObjectStoreError(
-    'unavailable',
-    `${setting}: the response of ${url} contains no complete credentials`,
-  )
+  throw new ObjectStoreError('unavailable', `${setting}: the response of ${url} contains no complete credentials`)
 }
 
 function withoutTokens(text: string, headers: OutgoingRequest['headers'] = {}): string {
   const tokens = [headers['authorization'], headers['x-aws-ec2-metadata-token']]
-  return tokens.reduce<string>(
-    (left, token) => (token ? left.replaceAll(token, '[token]') : left),
-    text,
-  )
+  return tokens.reduce<string>((left, token) => (token ? left.replaceAll(token, '[token]') : left), text)
 }
 
 function readKeysAnswer(text: string): ReadKeys | undefined {
@@ -105,11 +92,7 @@ function readKeysAnswer(text: string): ReadKeys | undefined {
     if ((told['Code'] ?? 'Success') !== 'Success') return undefined
     const expires = told['Expiration']
     return {
-      keys: {
-        accessKeyId,
-        secretAccessKey,
-        sessionToken: typeof token === 'string' ? token : undefined,
-      },
+      keys: { accessKeyId, secretAccessKey, sessionToken: typeof token === 'string' ? token : undefined },
       expiresMs: typeof expires === 'string' ? readTime(expires) : undefined,
     }
   } catch (error) {
@@ -119,11 +102,7 @@ function readKeysAnswer(text: string): ReadKeys | undefined {
 }
 
 /** Of a file that a setting names. Fails with ObjectStoreError. */
-export async function settingFileText(
-  path: string,
-  setting: string,
-  { disk }: Pick<Env, 'disk'>,
-): Promise<string> {
+export async function settingFileText(path: string, setting: string, { disk }: Pick<Env, 'disk'>): Promise<string> {
   try {
     return new TextDecoder().decode(await readSmallFile(path, disk))
   } catch (error) {

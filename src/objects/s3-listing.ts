@@ -33,14 +33,13 @@ export class S3Listing {
     const place = `${prefix} ${after}`
     let token = this.#tokens.get(place)
     for (;;) {
-      const page = await this.#page(
-        token === undefined ? query : { ...query, 'continuation-token': token },
-      ).catch((error: unknown) => {
-        // It may have expired.
-        if (error instanceof ObjectStoreError && error.code === 'refused')
-          this.#tokens.delete(place)
-        throw error
-      })
+      const page = await this.#page(token === undefined ? query : { ...query, 'continuation-token': token }).catch(
+        (error: unknown) => {
+          // It may have expired.
+          if (error instanceof ObjectStoreError && error.code === 'refused') this.#tokens.delete(place)
+          throw error
+        },
+      )
       const objects = page.objects
         .map((object) => ({ ...object, name: object.name.slice(own.length) }))
         // Consoles make objects that stand for folders.
@@ -78,10 +77,7 @@ export class S3Listing {
     // Without a token, the store took the request for ListObjects version 1, and would return the same page for ever.
     if (page.next === '') {
       const { endpoint } = this.#client.options
-      throw new ObjectStoreError(
-        'refused',
-        `list objects: ${endpoint} does not support ListObjectsV2`,
-      )
+      throw new ObjectStoreError('refused', `list objects: ${endpoint} does not support ListObjectsV2`)
     }
     const aheadMs = this.#client.aheadMs(answer)
     const objects = page.objects.map((one) => ({ ...one, modifiedMs: one.modifiedMs - aheadMs }))

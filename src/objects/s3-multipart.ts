@@ -17,12 +17,8 @@ export async function putInParts(client: S3Client, name: string, body: ObjectBod
   const doing = `write ${name}`
   const begun = await client.send({
     ...{ doing, method: 'POST', name, query: { uploads: '' } },
-    headers: {
-      ...headers,
-      ...(checksum === 'crc32c' ? { 'x-amz-checksum-algorithm': 'CRC32C' } : {}),
-    },
-    defectOf: (answer) =>
-      uploadIdOf(answer) === '' ? 'it is not a complete result with an UploadId' : undefined,
+    headers: { ...headers, ...(checksum === 'crc32c' ? { 'x-amz-checksum-algorithm': 'CRC32C' } : {}) },
+    defectOf: (answer) => (uploadIdOf(answer) === '' ? 'it is not a complete result with an UploadId' : undefined),
   })
   const uploadId = uploadIdOf(begun)
   try {

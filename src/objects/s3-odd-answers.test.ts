@@ -23,18 +23,13 @@ function withStore(body: (store: ObjectStore, s3: SimS3) => Promise<void>): Prom
 }
 
 /** Requests that `matches` are not carried out, and get status 200 with this body. */
-function replace(
-  s3: SimS3,
-  matches: (request: TestS3Request) => boolean,
-  text: () => string,
-): void {
+function replace(s3: SimS3, matches: (request: TestS3Request) => boolean, text: () => string): void {
   const own = s3.server.answer.bind(s3.server)
   s3.server.answer = (request): OutgoingAnswer =>
     matches(request) ? { status: 200, headers: {}, body: Buffer.from(text()) } : own(request)
 }
 
-const same = (actual: Uint8Array, expected: Uint8Array): void =>
-  assert.equal(Buffer.compare(actual, expected), 0)
+const same = (actual: Uint8Array, expected: Uint8Array): void => assert.equal(Buffer.compare(actual, expected), 0)
 
 test('a completion without its success element fails the put and aborts the upload', async () => {
   for (const text of [...FAILED_COMPLETIONS, '<html>ok</html>']) {

@@ -14,11 +14,7 @@ export interface ObjectHead {
 }
 
 /** HeadObject. Undefined if there is no such object. */
-export async function headObject(
-  client: S3Client,
-  name: string,
-  doing: string,
-): Promise<ObjectHead | undefined> {
+export async function headObject(client: S3Client, name: string, doing: string): Promise<ObjectHead | undefined> {
   const outcome = await client.trySend({
     ...{ doing, method: 'HEAD', name },
     defectOf: (answer) => (lengthOf(answer) === undefined ? 'it has no Content-Length' : undefined),
@@ -48,11 +44,7 @@ export async function getObject(client: S3Client, name: string): Promise<Uint8Ar
 }
 
 /** `range` is not empty. */
-export async function getObjectRange(
-  client: S3Client,
-  name: string,
-  range: ByteRange,
-): Promise<Uint8Array> {
+export async function getObjectRange(client: S3Client, name: string, range: ByteRange): Promise<Uint8Array> {
   const doing = `read ${name}`
   const outcome = await client.trySend({
     ...{ doing, method: 'GET', name, range, bytesMax: range.to - range.from },
@@ -80,11 +72,7 @@ function defectOfPart({ headers, body }: OutgoingAnswer, range: ByteRange): stri
 }
 
 /** HTTP lets a server ignore Range and send the whole object. The HTTP port has then cut the range out of it. */
-function defectOfWhole(
-  answer: OutgoingAnswer,
-  { from, to }: ByteRange,
-  { bytes }: ObjectHead,
-): string | undefined {
+function defectOfWhole(answer: OutgoingAnswer, { from, to }: ByteRange, { bytes }: ObjectHead): string | undefined {
   const expected = Math.max(0, Math.min(to, bytes) - from)
   if (lengthOf(answer) === bytes && answer.body.length === expected) return undefined
   return `bytes ${from}-${to - 1} were requested, and it has neither a Content-Range nor the whole object`

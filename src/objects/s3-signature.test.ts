@@ -6,10 +6,7 @@ import { isoTimeOf, readTime } from './iso-time.ts'
 import { encodedPath, encodedQuery, sha256, signedHeaders } from './s3-signature.ts'
 
 const signer = {
-  keys: {
-    accessKeyId: 'AKIAIOSFODNN7EXAMPLE',
-    secretAccessKey: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY',
-  },
+  keys: { accessKeyId: 'AKIAIOSFODNN7EXAMPLE', secretAccessKey: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY' },
   region: 'us-east-1',
   nowMs: Date.UTC(2013, 4, 24),
 }
@@ -25,10 +22,7 @@ const examples = [
     request: {
       method: 'PUT',
       path: '/test$file.text',
-      headers: {
-        date: 'Fri, 24 May 2013 00:00:00 GMT',
-        'x-amz-storage-class': 'REDUCED_REDUNDANCY',
-      },
+      headers: { date: 'Fri, 24 May 2013 00:00:00 GMT', 'x-amz-storage-class': 'REDUCED_REDUNDANCY' },
       content: 'Welcome to Amazon S3.',
     },
     signature: '98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd',

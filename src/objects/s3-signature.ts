@@ -68,8 +68,7 @@ export function signedHeaders(
   return {
     ...headers,
     authorization:
-      `${ALGORITHM} Credential=${keys.accessKeyId}/${scope},` +
-      `SignedHeaders=${names},Signature=${signature}`,
+      `${ALGORITHM} Credential=${keys.accessKeyId}/${scope},` + `SignedHeaders=${names},Signature=${signature}`,
   }
 }
 
@@ -92,11 +91,7 @@ export function encodedQuery(query: Readonly<Record<string, string>>): string {
 
 /** All but the unreserved characters of RFC 3986. */
 function encoded(text: string): string {
-  return encodeURIComponent(text).replaceAll(
-    /[!'()*]/g,
-    (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`,
-  )
+  return encodeURIComponent(text).replaceAll(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`)
 }
 
-const mac = (key: string | Buffer, text: string): Buffer =>
-  createHmac('sha256', key).update(text).digest()
+const mac = (key: string | Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()

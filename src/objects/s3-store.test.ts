@@ -9,12 +9,7 @@ import { NodeOutgoingHttp } from '../env/node/node-outgoing-http.ts'
 import { TestAuthority } from '../env/node/testing/certificates.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import type { TlsIdentity } from '../env/tls.ts'
-import {
-  CONTRACT_PAGE_OBJECTS,
-  failsAs,
-  objectStoreContract,
-  testBytes,
-} from './contract/object-store-contract.ts'
+import { CONTRACT_PAGE_OBJECTS, failsAs, objectStoreContract, testBytes } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
 import { type ObjectStore, ObjectStoreError, PIECE_BYTES } from './object-store.ts'
 import { S3Client, type S3Env } from './s3-client.ts'
@@ -61,20 +56,12 @@ async function overHttp(
   const server =
     tls === undefined
       ? createServer(answer)
-      : createEncryptedServer(
-          { cert: Buffer.from(tls.certificates), key: Buffer.from(tls.key) },
-          answer,
-        )
+      : createEncryptedServer({ cert: Buffer.from(tls.certificates), key: Buffer.from(tls.key) }, answer)
   await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve))
   const bound = server.address()
   assert.ok(bound !== null && typeof bound === 'object')
   const options: S3Options = {
-    ...{
-      endpoint: `http${tls ? 's' : ''}://127.0.0.1:${bound.port}`,
-      region,
-      bucket: 'bucket',
-      prefix: 'a/',
-    },
+    ...{ endpoint: `http${tls ? 's' : ''}://127.0.0.1:${bound.port}`, region, bucket: 'bucket', prefix: 'a/' },
     ...{ isInPath: true, checksum: 'crc32c', headers: {}, authorities: undefined, ...SMALL },
   }
   const outgoingHttp = new NodeOutgoingHttp()
@@ -101,11 +88,7 @@ test('an encrypted store must be who the settings say', async () => {
 /** Gives a bucket and a store of one node, many times. */
 async function eachSeed(
   seeds: number,
-  body: (world: {
-    readonly s3: SimS3
-    readonly store: ObjectStore
-    readonly simulation: Simulation
-  }) => Promise<void>,
+  body: (world: { readonly s3: SimS3; readonly store: ObjectStore; readonly simulation: Simulation }) => Promise<void>,
 ): Promise<void> {
   for (let seed = 1; seed <= seeds; seed++) {
     const simulation = new Simulation(seed)
@@ -276,10 +259,7 @@ test('a person is told what to do', () =>
       /does not know the access key: .* chronik\.s3\.credentials\.file/,
     )
     assert.match(await told({ region: 'there' }), /set chronik\.s3\.region=there/)
-    assert.match(
-      await told({ bucket: 'x' }),
-      /there is no bucket bucket at https:\/\/s3: create it/,
-    )
+    assert.match(await told({ bucket: 'x' }), /there is no bucket bucket at https:\/\/s3: create it/)
     assert.match(await told({}, { endpoint: 'https://nowhere' }), /https:\/\/nowhere can not be/)
   }))
 
@@ -288,9 +268,6 @@ test('records that look like an error of S3 are read as what they are', async ()
     const text = Buffer.from('<Error><Code>SlowDown</Code></Error>')
     await store.put('records', objectBody(text))
     assert.deepEqual(Buffer.from(await store.get('records')), text)
-    assert.deepEqual(
-      Buffer.from(await store.get('records', { from: 0, to: 20 })),
-      text.subarray(0, 20),
-    )
+    assert.deepEqual(Buffer.from(await store.get('records', { from: 0, to: 20 })), text.subarray(0, 20))
   })
 })

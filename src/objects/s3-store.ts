@@ -1,13 +1,7 @@
 // A bucket of S3 or of an S3-compatible store.
 
 import { checkObjectName } from './checked-name.ts'
-import {
-  type ByteRange,
-  type ObjectBody,
-  type ObjectList,
-  type ObjectStore,
-  ObjectStoreError,
-} from './object-store.ts'
+import { type ByteRange, type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from './object-store.ts'
 import { checksumOf, chunksOf, CRC_HEADER } from './s3-checksum.ts'
 import type { S3Client } from './s3-client.ts'
 import { S3Deletion } from './s3-deletion.ts'
@@ -32,10 +26,7 @@ export class S3Store implements ObjectStore {
     await putInParts(this.#client, name, body)
     const defect = await this.#defectOfStored(name, { bytes: body.bytes })
     if (defect === undefined) return
-    throw new ObjectStoreError(
-      'unavailable',
-      `write ${name}: the store completed the multipart upload, but ${defect}`,
-    )
+    throw new ObjectStoreError('unavailable', `write ${name}: the store completed the multipart upload, but ${defect}`)
   }
 
   async get(name: string, range?: ByteRange): Promise<Uint8Array> {

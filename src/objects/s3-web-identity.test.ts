@@ -50,8 +50,7 @@ test('a role is assumed with the current token, before its credentials expire', 
     )
     return { status, headers: {}, body: Buffer.from(text) }
   })
-  const pass = (minutes: number) =>
-    new Promise<void>((resolve) => void env.timers.after(minutes * 60_000, resolve))
+  const pass = (minutes: number) => new Promise<void>((resolve) => void env.timers.after(minutes * 60_000, resolve))
   const writeToken = async (token: string): Promise<void> => {
     const file = await env.disk.open('/new', 'create')
     await file.write([Buffer.from(`${token}\n`)], 0)
@@ -77,10 +76,7 @@ test('a role is assumed with the current token, before its credentials expire', 
     await pass(1)
     const error = '<Code>InvalidIdentityToken</Code><Message>bad: second</Message>'
     spoil = () => [400, `<ErrorResponse><Error>${error}</Error></ErrorResponse>`]
-    await assert.rejects(
-      store.list(''),
-      /InvalidIdentityToken, bad: \[token\] \(status 400\); check/,
-    )
+    await assert.rejects(store.list(''), /InvalidIdentityToken, bad: \[token\] \(status 400\); check/)
   }
   await simulation.settle(scenario())
 })

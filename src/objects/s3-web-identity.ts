@@ -23,11 +23,7 @@ export interface WebIdentity {
 const RESPONSE_MS_MAX = 15_000
 const RESPONSE_BYTES_MAX = 64 * 1024
 /** STS sends these with status 400, although a retry may succeed. */
-const TRANSIENT: ReadonlySet<string> = new Set([
-  'IDPCommunicationError',
-  'Throttling',
-  'ThrottlingException',
-])
+const TRANSIENT: ReadonlySet<string> = new Set(['IDPCommunicationError', 'Throttling', 'ThrottlingException'])
 
 /** Fails with ObjectStoreError. */
 export async function keysOfWebIdentity(
@@ -69,9 +65,7 @@ function credentialsOf({ status, body }: OutgoingAnswer): ReadKeys | undefined {
     sessionToken: value('SessionToken'),
   }
   const expiresMs = readTime(value('Expiration'))
-  return Object.values(keys).includes('') || expiresMs === undefined
-    ? undefined
-    : { keys, expiresMs }
+  return Object.values(keys).includes('') || expiresMs === undefined ? undefined : { keys, expiresMs }
 }
 
 function errorOf(

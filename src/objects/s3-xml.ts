@@ -48,10 +48,7 @@ export function isDocument(xml: string, root: string): boolean {
 }
 
 /** Reads a complete ListBucketResult, or says what is wrong with it. Nothing is guessed: callers delete objects by their age. */
-export function readListPage(
-  xml: string,
-  prefix: string,
-): S3ListPage | { readonly defect: string } {
+export function readListPage(xml: string, prefix: string): S3ListPage | { readonly defect: string } {
   const objects: ListedObject[] = []
   for (const content of elementsOf(xml, 'Contents')) {
     const [name, size] = [elementOf(content, 'Key'), elementOf(content, 'Size') ?? '']

@@ -34,10 +34,7 @@ test('batches come back at their offsets as they were, and only at the end of th
   const again = partition.restore({ records: batchAt(2, 3), at: 2 })
   assert.deepEqual([again.kind, 'baseOffset' in again && again.baseOffset], ['accepted', undefined])
   const later = partition.restore({ records: batchAt(9, 1), at: 9 })
-  assert.deepEqual(
-    [later.kind, 'error' in later && later.error],
-    ['refused', ErrorCode.OFFSET_OUT_OF_RANGE],
-  )
+  assert.deepEqual([later.kind, 'error' in later && later.error], ['refused', ErrorCode.OFFSET_OUT_OF_RANGE])
 })
 
 test('what is no row of whole batches is refused, and nothing of it is written', () => {
@@ -54,10 +51,7 @@ test('what is no row of whole batches is refused, and nothing of it is written',
   ]
   for (const records of bad) {
     const result = partition.restore({ records, at: 0 })
-    assert.deepEqual(
-      [result.kind, 'error' in result && result.error],
-      ['refused', ErrorCode.CORRUPT_MESSAGE],
-    )
+    assert.deepEqual([result.kind, 'error' in result && result.error], ['refused', ErrorCode.CORRUPT_MESSAGE])
   }
   assert.equal(partition.log.logEnd.offset, 0)
 })
@@ -71,10 +65,7 @@ test('during a restore nobody else writes and nothing expires; afterwards no bat
   assert.equal(await partition.applyRetention(), false)
   partition.config = { ...partition.config, 'chronik.restoring': false }
   const stranger = partition.restore({ records: batchAt(1, 1), at: 1 })
-  assert.deepEqual(
-    [stranger.kind, 'error' in stranger && stranger.error],
-    ['refused', ErrorCode.INVALID_REQUEST],
-  )
+  assert.deepEqual([stranger.kind, 'error' in stranger && stranger.error], ['refused', ErrorCode.INVALID_REQUEST])
   clock.ms = NOW_MS
   const next = produced(partition, batchOf(['next'], producer(7)))
   assert.deepEqual([next.baseOffset, await next.completed], [1, ErrorCode.NONE])

@@ -5,11 +5,7 @@ import { isRestoring } from '../base/config/topic-configs.ts'
 import { Level } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
-import {
-  copiedBatchesProblem,
-  hasWideTimestamps,
-  withClampedMaxTimestamp,
-} from '../records/copied-batches.ts'
+import { copiedBatchesProblem, hasWideTimestamps, withClampedMaxTimestamp } from '../records/copied-batches.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { retireProducerIds } from '../records/retired-producer-ids.ts'
 import { WIDE_REFUSED } from '../records/validate.ts'
@@ -30,10 +26,7 @@ export interface RestoredRecords {
 }
 
 /** Where the log goes further they are there already, and `end` is its end. OFFSET_OUT_OF_RANGE: it does not go so far. */
-export function appendRestored(
-  target: ProduceTarget & CopyTarget,
-  { records, at }: RestoredRecords,
-): ProduceResult {
+export function appendRestored(target: ProduceTarget & CopyTarget, { records, at }: RestoredRecords): ProduceResult {
   const { log, config, transactions } = target
   if (log.role.kind !== 'leader' || log.handsOver) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER)
   if (!isRestoring(config)) {
@@ -63,8 +56,7 @@ export function appendRestored(
 /** Appends batches of another log, which the caller has checked. */
 export function appendCopied(target: CopyTarget, copied: Uint8Array): ProduceResult {
   // Older followers can't journal such a header.
-  const batches =
-    target.formatLevel() < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
+  const batches = target.formatLevel() < Level.WIDE_BATCH_HEADERS ? withClampedMaxTimestamp(copied) : copied
   const result = target.log.append(batches)
   if (result.kind === 'rejected') return refused(rejectionErrorCode(result.reason))
   target.traffic.producedBytes += batches.length

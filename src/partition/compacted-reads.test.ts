@@ -24,11 +24,7 @@ function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
       readBarrier: () => assert.fail('nobody asks beyond the end'),
     },
     older: undefined,
-    stable: {
-      ...{ readableEnd: highWatermark, hasFailed: false },
-      load: () => Promise.resolve(),
-      abortedOf: () => [],
-    },
+    stable: { ...{ readableEnd: highWatermark, hasFailed: false }, load: () => Promise.resolve(), abortedOf: () => [] },
   }
 }
 
@@ -84,10 +80,7 @@ test('from every offset, whatever was compacted and trimmed', async () => {
     value: fc.option(fc.string({ maxLength: 200 }), { nil: null }),
     timestampMs: fc.constantFrom(0, COMPACTION_NOW),
   })
-  const batches = fc.array(fc.array(entry, { minLength: 1, maxLength: 4 }), {
-    minLength: 1,
-    maxLength: 25,
-  })
+  const batches = fc.array(fc.array(entry, { minLength: 1, maxLength: 4 }), { minLength: 1, maxLength: 25 })
   const given = fc.record({
     batches,
     codec: fc.constantFrom('none' as const, 'lz4' as const),
@@ -129,9 +122,7 @@ test('from every offset, whatever was compacted and trimmed', async () => {
 async function kept(machine: Machine, log: StoredLog): Promise<number[]> {
   const found: number[] = []
   for (let from = log.logStart; from < log.end.offset;) {
-    const stored = await machine.do(
-      (async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))(),
-    )
+    const stored = await machine.do((async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))())
     for (const chunk of stored.chunks) {
       for (const place of header.batchesIn(chunk)) {
         for (const { offset } of recordsOf(chunk, place)) {
@@ -152,9 +143,7 @@ test('where nothing is left up to the high watermark, the reader waits there', a
   await compact(machine, log)
   const [newest = 0] = await kept(machine, log)
   assert.equal(newest, 11)
-  const answer = await machine.do(
-    Promise.resolve(readForFetch(led(log, asOffset(newest)), at(3, { maxBytes: 1 }))),
-  )
+  const answer = await machine.do(Promise.resolve(readForFetch(led(log, asOffset(newest)), at(3, { maxBytes: 1 }))))
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: newest })
 })
 
@@ -165,9 +154,6 @@ test('a log that was cut back below its high watermark is not searched for ever'
   const ahead = asOffset(log.end.offset + 3)
   const { log: cut, ...rest } = led(log)
   const logEnd = { ...log.end, offset: ahead }
-  const answer = await readForFetch(
-    { log: { ...cut, logEnd, highWatermark: ahead }, ...rest },
-    at(log.end.offset),
-  )
+  const answer = await readForFetch({ log: { ...cut, logEnd, highWatermark: ahead }, ...rest }, at(log.end.offset))
   assert.deepEqual(answer.records, { chunks: [], bytes: 0, next: ahead })
 })

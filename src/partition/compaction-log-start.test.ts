@@ -18,17 +18,10 @@ test('a log that starts in a later epoch than its first segment is read from its
   assert.ok(log.segments()[0]!.endOffset >= 6)
   log.advanceLogStart(asOffset(3))
   const result = await machine.do(
-    compactOnce(log, {
-      upTo: log.end.offset,
-      now: COMPACTION_NOW,
-      deleteRetentionMs: 1000,
-      segmentBytes: 60000,
-    }),
+    compactOnce(log, { upTo: log.end.offset, now: COMPACTION_NOW, deleteRetentionMs: 1000, segmentBytes: 60000 }),
   )
   assert.equal(result.kind, 'compacted')
-  const read = await machine.do(
-    (async () => log.read({ from: log.logStart, below: log.end.offset, maxBytes: 1 }))(),
-  )
+  const read = await machine.do((async () => log.read({ from: log.logStart, below: log.end.offset, maxBytes: 1 }))())
   assert.ok(read.next > log.logStart)
 })
 
@@ -38,12 +31,7 @@ test('a first segment in which nothing stayed does not keep what is older than r
   for (let i = 0; i < 12; i++) append(log, [{ key: 'k', value: value(i) }])
   await seal(machine, log)
   await machine.do(
-    compactOnce(log, {
-      upTo: log.end.offset,
-      now: COMPACTION_NOW,
-      deleteRetentionMs: 1000,
-      segmentBytes: 400,
-    }),
+    compactOnce(log, { upTo: log.end.offset, now: COMPACTION_NOW, deleteRetentionMs: 1000, segmentBytes: 400 }),
   )
   assert.equal(log.segments()[0]!.maxTimestampMs, -1)
   const start = retainedFrom({

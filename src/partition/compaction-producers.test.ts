@@ -20,9 +20,7 @@ test('the last batches of a producer keep their sequences where a compaction goe
   const sequences = async (): Promise<number[]> => {
     const found: number[] = []
     for (let from = asOffset(0); from < 7;) {
-      const read = await machine.do(
-        (async () => log.read({ from, below: asOffset(7), maxBytes: 1e6 }))(),
-      )
+      const read = await machine.do((async () => log.read({ from, below: asOffset(7), maxBytes: 1e6 }))())
       for (const bytes of read.chunks) {
         for (const at of header.batchesIn(bytes)) {
           if (header.producerIdAt(bytes, at) === 4) found.push(header.baseSequenceAt(bytes, at))

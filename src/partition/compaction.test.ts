@@ -10,13 +10,7 @@ import { recordsOf } from '../records/read.ts'
 import type { StoredLog } from '../storage/store.ts'
 import { KeyOffsets } from './key-offsets.ts'
 import { append, COMPACTION_NOW, Machine, seal, value } from './testing/compactable.ts'
-import {
-  compactOnce,
-  fateOf,
-  groupSegments,
-  type CompactionOptions,
-  type CompactionResult,
-} from './compaction.ts'
+import { compactOnce, fateOf, groupSegments, type CompactionOptions, type CompactionResult } from './compaction.ts'
 
 const NOW = COMPACTION_NOW
 
@@ -31,9 +25,7 @@ async function contents(machine: Machine, log: StoredLog): Promise<Found[]> {
   const found: Found[] = []
   let next: number = log.logStart
   for (let from = log.logStart; from < log.end.offset;) {
-    const read = await machine.do(
-      (async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))(),
-    )
+    const read = await machine.do((async () => log.read({ from, below: log.end.offset, maxBytes: 1 }))())
     for (const chunk of read.chunks) {
       for (const at of header.batchesIn(chunk)) {
         assert.ok(header.baseOffsetAt(chunk, at) <= next)
@@ -66,13 +58,7 @@ function compact(
   options: Partial<CompactionOptions> = {},
 ): Promise<CompactionResult> {
   return machine.do(
-    compactOnce(log, {
-      upTo: log.end.offset,
-      now: NOW,
-      deleteRetentionMs: 1000,
-      segmentBytes: 600,
-      ...options,
-    }),
+    compactOnce(log, { upTo: log.end.offset, now: NOW, deleteRetentionMs: 1000, segmentBytes: 600, ...options }),
   )
 }
 
@@ -143,8 +129,7 @@ test('the last batches of a producer keep their sequences', async () => {
   const machine = new Machine()
   const log = await machine.open()
   const producer = (baseSequence: number) => ({ producerId: 4, producerEpoch: 0, baseSequence })
-  for (let i = 0; i < 7; i++)
-    append(log, [{ key: 'k', value: value(i) }], { producer: producer(i) })
+  for (let i = 0; i < 7; i++) append(log, [{ key: 'k', value: value(i) }], { producer: producer(i) })
   append(log, [{ key: 'u', value: value(2) }])
   append(log, [{ key: null, value: value(3) }])
   append(log, [{ key: 't', value: value(4) }])
@@ -167,10 +152,7 @@ test('the last batches of a producer keep their sequences', async () => {
     header.lastSequenceAt(bytes, at),
     header.recordCountAt(bytes, at),
   ])
-  assert.deepEqual(batches, [
-    [0, -1, -1, 0],
-    ...[2, 3, 4, 5, 6].map((sequence) => [sequence, 4, sequence, 0]),
-  ])
+  assert.deepEqual(batches, [[0, -1, -1, 0], ...[2, 3, 4, 5, 6].map((sequence) => [sequence, 4, sequence, 0])])
 })
 
 test('fillers stay within one epoch, and below the log start one stands for everything', async () => {
@@ -188,9 +170,7 @@ test('fillers stay within one epoch, and below the log start one stands for ever
   await machine.settle()
   const result = await compact(machine, log, { segmentBytes: 10_000 })
   assert.equal(result.kind, 'compacted')
-  const read = await machine.do(
-    (async () => log.read({ from: asOffset(2), below: asOffset(9), maxBytes: 1e6 }))(),
-  )
+  const read = await machine.do((async () => log.read({ from: asOffset(2), below: asOffset(9), maxBytes: 1e6 }))())
   const bytes = Buffer.concat(read.chunks)
   const batches = [...header.batchesIn(bytes)].map((at) => [
     header.baseOffsetAt(bytes, at),
@@ -216,10 +196,7 @@ test('with little memory it takes more calls, and comes to the same', async () =
   let dirtyFrom: Offset | undefined
   let calls = 0
   for (;;) {
-    const result = await compact(machine, log, {
-      keyBytesMax: 100,
-      ...(dirtyFrom === undefined ? {} : { dirtyFrom }),
-    })
+    const result = await compact(machine, log, { keyBytesMax: 100, ...(dirtyFrom === undefined ? {} : { dirtyFrom }) })
     assert.ok(result.kind === 'compacted')
     calls++
     assert.deepEqual(latest(await contents(machine, log)), wanted)
@@ -323,22 +300,12 @@ test('any history comes to its latest values', async () => {
 test('which records stay', () => {
   const offsets = new KeyOffsets()
   offsets.set(Buffer.from('k'), asOffset(5))
-  const newest = {
-    offsets,
-    lastOfProducer: new Map(),
-    upTo: asOffset(10),
-  }
+  const newest = { offsets, lastOfProducer: new Map(), upTo: asOffset(10) }
   const fate = (offset: number, key: string | null, hasValue: boolean, timestampMs = 0): string =>
-    fateOf(
-      {
-        offset: asOffset(offset),
-        key: key === null ? null : Buffer.from(key),
-        hasValue,
-        timestampMs,
-      },
-      newest,
-      { upTo: asOffset(9), before: 100 },
-    )
+    fateOf({ offset: asOffset(offset), key: key === null ? null : Buffer.from(key), hasValue, timestampMs }, newest, {
+      upTo: asOffset(9),
+      before: 100,
+    })
   assert.equal(fate(4, 'k', true), 'outlived')
   assert.equal(fate(4, 'k', false), 'outlived')
   assert.equal(fate(5, 'k', true), 'stays')

@@ -13,13 +13,7 @@ import { assert } from '../base/assert.ts'
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from '../records/batch-header.ts'
 import { FILLER_OFFSETS_MAX, isFillerAt } from '../records/filler.ts'
-import {
-  deleteHorizonAt,
-  emptiedBatch,
-  filterBatch,
-  type FilterRecord,
-  markerWithHorizon,
-} from '../records/filter.ts'
+import { deleteHorizonAt, emptiedBatch, filterBatch, type FilterRecord, markerWithHorizon } from '../records/filter.ts'
 import { StoreError, type SegmentInfo, type StoredLog } from '../storage/store.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
 import { type CompactedBatch, CompactionOutput, NO_HORIZON } from './compaction-output.ts'
@@ -27,10 +21,7 @@ import { KeyOffsets } from './key-offsets.ts'
 import { BATCHES_PER_PRODUCER } from './producer-state.ts'
 import { type CompactedTransactions, TransactionCleaner } from './transactions/cleaner.ts'
 
-export type CompactableLog = Pick<
-  StoredLog,
-  'logStart' | 'localStart' | 'segments' | 'read' | 'rewriteSegments'
->
+export type CompactableLog = Pick<StoredLog, 'logStart' | 'localStart' | 'segments' | 'read' | 'rewriteSegments'>
 
 export interface CompactionOptions {
   /** Nothing from here on is touched: the high watermark, or the last stable offset where that is lower. */
@@ -97,10 +88,7 @@ interface Pass extends CompactionOptions {
 }
 
 /** Compacts what may be compacted, once. Rejects with what `pause` throws, and on batches that can't be read. */
-export async function compactOnce(
-  log: CompactableLog,
-  options: CompactionOptions,
-): Promise<CompactionResult> {
+export async function compactOnce(log: CompactableLog, options: CompactionOptions): Promise<CompactionResult> {
   const sealed = log
     .segments()
     .slice(0, -1)
@@ -198,10 +186,7 @@ async function findNewest(log: CompactableLog, end: Offset, options: Pass): Prom
 }
 
 /** Neighbours that fit into one segment together (Kafka's `groupSegmentsBySize`). */
-export function groupSegments(
-  segments: readonly SegmentInfo[],
-  bytesMax: number,
-): (readonly SegmentInfo[])[] {
+export function groupSegments(segments: readonly SegmentInfo[], bytesMax: number): (readonly SegmentInfo[])[] {
   const groups: SegmentInfo[][] = []
   let bytes = 0
   for (const segment of segments) {
@@ -265,10 +250,7 @@ export function compactBatch(
   chunk: Uint8Array,
   at: number,
   newest: NewestOffsets,
-  options: Pick<
-    CompactionOptions,
-    'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo'
-  >,
+  options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo'>,
   cleaner = new TransactionCleaner(NO_TRANSACTIONS),
 ): CompactedBatch {
   const same = unchanged(chunk, at)
@@ -296,9 +278,7 @@ export function compactBatch(
     ? { batch: undefined, records: same.records, kept: 0, tombstones: 0 }
     : filterBatch(chunk, at, keep, horizonMs)
   const isTransactional = header.isTransactionalAt(chunk, at)
-  const isNeeded = isTransactional
-    ? cleaner.isRemembered(chunk, at)
-    : keepsSequence(chunk, at, newest)
+  const isNeeded = isTransactional ? cleaner.isRemembered(chunk, at) : keepsSequence(chunk, at, newest)
   const bytes = batch ?? (isNeeded ? emptiedBatch(chunk, at) : undefined)
   if (isTransactional) cleaner.noteBatch(header.producerIdAt(chunk, at), bytes !== undefined)
   const removed = asOffset(tombstonesRemovedBelow)

@@ -50,10 +50,7 @@ async function rig(): Promise<Rig> {
   const logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
   const clock = { ms: COMPACTION_NOW, nowMs: () => clock.ms, monotonicMs: () => 0 }
   const level = { inForce: 1 }
-  const env = {
-    clock,
-    log: { ...logger, child: () => ({ ...logger, child: () => assert.fail() }) },
-  }
+  const env = { clock, log: { ...logger, child: () => ({ ...logger, child: () => assert.fail() }) } }
   const compactor = new Compactor(replica, env, () => level.inForce, {
     get cleanableEnd() {
       return replica.highWatermark
@@ -181,9 +178,7 @@ test('a tombstone goes delete.retention.ms after the compaction that first met i
   ])
   await write(world, 9)
   const left = async (): Promise<[key: string, timestampMs: number][]> => {
-    const read = await machine.do(
-      (async () => log.read({ from: asOffset(0), below: asOffset(2), maxBytes: 1 }))(),
-    )
+    const read = await machine.do((async () => log.read({ from: asOffset(0), below: asOffset(2), maxBytes: 1 }))())
     return read.chunks.flatMap((chunk) =>
       [...dataRecordsIn(chunk)].map(({ key, timestampMs }): [string, number] => [
         Buffer.from(key ?? []).toString(),

@@ -129,12 +129,7 @@ export class Compactor {
     return young?.baseOffset ?? Infinity
   }
 
-  #isDue(
-    segments: readonly SegmentInfo[],
-    upTo: Offset,
-    ratioMin: number,
-    dueSinceMs: number,
-  ): boolean {
+  #isDue(segments: readonly SegmentInfo[], upTo: Offset, ratioMin: number, dueSinceMs: number): boolean {
     if (this.#resumeFrom !== undefined) return true
     let bytes = 0
     let dirty = 0

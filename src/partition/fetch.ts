@@ -61,14 +61,7 @@ export interface FetchAnswer {
 /** As much of a log as a reader needs. */
 export type ReadableLog = Pick<
   ReplicatedLog,
-  | 'role'
-  | 'logStart'
-  | 'localStart'
-  | 'logEnd'
-  | 'highWatermark'
-  | 'epochs'
-  | 'read'
-  | 'readBarrier'
+  'role' | 'logStart' | 'localStart' | 'logEnd' | 'highWatermark' | 'epochs' | 'read' | 'readBarrier'
 >
 
 const NONE_OFFSET = asOffset(-1)
@@ -81,10 +74,7 @@ export interface ReadableRecords {
 }
 
 /** Answers without waiting when the bytes are in memory, when there are none, and mostly when it fails. */
-export function readForFetch(
-  records: ReadableRecords,
-  request: FetchRequest,
-): FetchAnswer | Promise<FetchAnswer> {
+export function readForFetch(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) {
@@ -103,21 +93,14 @@ function followerServes(log: ReadableLog, request: FetchRequest): boolean {
 }
 
 /** A follower's log may differ from the leader's above the high watermark, so only the leader reports a divergence. */
-function readAsFollower(
-  records: ReadableRecords,
-  request: FetchRequest,
-): FetchAnswer | Promise<FetchAnswer> {
+function readAsFollower(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
   const { fetchOffset, lastFetchedEpoch } = request
   const isDiverging =
-    lastFetchedEpoch >= 0 &&
-    divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset) !== undefined
+    lastFetchedEpoch >= 0 && divergence(records, asLeaderEpoch(lastFetchedEpoch), fetchOffset) !== undefined
   return isDiverging ? failedFetch(ErrorCode.NOT_LEADER_OR_FOLLOWER) : readWithin(records, request)
 }
 
-function readWithin(
-  records: ReadableRecords,
-  request: FetchRequest,
-): FetchAnswer | Promise<FetchAnswer> {
+function readWithin(records: ReadableRecords, request: FetchRequest): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
   const { fetchOffset, lastFetchedEpoch } = request
   if (lastFetchedEpoch >= 0) {
@@ -136,14 +119,7 @@ function readWithin(
   if (fetchOffset >= stableEnd) return answer(records, undefined)
   const { currentLeaderEpoch, maxBytes, minOneBatch } = request
   // A spread would take as long as the rest of a fetch from memory.
-  return readBatches(records, {
-    fetchOffset,
-    currentLeaderEpoch,
-    lastFetchedEpoch,
-    maxBytes,
-    minOneBatch,
-    stableEnd,
-  })
+  return readBatches(records, { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, minOneBatch, stableEnd })
 }
 
 /** The client waits as at the end of the log, and the partition's listeners are woken when the load is done. */
@@ -171,10 +147,7 @@ async function beyond(records: ReadableRecords, request: FetchRequest): Promise<
   return isBeyond(log, request) ? failedFetch(outOfRange(log)) : readForFetch(records, request)
 }
 
-function readBatches(
-  records: ReadableRecords,
-  request: BoundedRequest,
-): FetchAnswer | Promise<FetchAnswer> {
+function readBatches(records: ReadableRecords, request: BoundedRequest): FetchAnswer | Promise<FetchAnswer> {
   const { log } = records
   try {
     const stored = log.read(readOf(log, request))
@@ -233,11 +206,7 @@ function answerWith(
 }
 
 /** Nothing is left of what the client asked for: it is given what comes next. */
-async function readAhead(
-  records: ReadableRecords,
-  request: BoundedRequest,
-  from: Offset,
-): Promise<FetchAnswer> {
+async function readAhead(records: ReadableRecords, request: BoundedRequest, from: Offset): Promise<FetchAnswer> {
   const { log } = records
   try {
     const next = await findRecordAhead(records, from, () => endOf(log, request))

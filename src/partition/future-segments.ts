@@ -20,8 +20,7 @@ export class FutureSegments {
     const nowMs = this.#clock.nowMs()
     const writtenMs = new Map<Offset, number>()
     const result = segments.map((segment) => {
-      const atMs =
-        this.#writtenMs.get(segment.endOffset) ?? Math.min(segment.writtenMs ?? nowMs, nowMs)
+      const atMs = this.#writtenMs.get(segment.endOffset) ?? Math.min(segment.writtenMs ?? nowMs, nowMs)
       if (segment.maxTimestampMs <= atMs) return segment
       writtenMs.set(segment.endOffset, atMs)
       return { ...segment, maxTimestampMs: atMs }

@@ -9,13 +9,11 @@ import { KeyOffsets } from './key-offsets.ts'
 test('every key has the offset that it was given last', () => {
   const bytes = fc.uint8Array({ maxLength: 40 })
   // Some that are alike, and of the lengths around which keys cease to stand for themselves.
-  const alike = fc
-    .tuple(fc.constantFrom(0, 1, 14, 15, 16, 17, 32), fc.nat(2))
-    .map(([length, end]) => {
-      const key = new Uint8Array(length)
-      if (length > 0) key[length - 1] = end
-      return key
-    })
+  const alike = fc.tuple(fc.constantFrom(0, 1, 14, 15, 16, 17, 32), fc.nat(2)).map(([length, end]) => {
+    const key = new Uint8Array(length)
+    if (length > 0) key[length - 1] = end
+    return key
+  })
   fc.assert(
     fc.property(fc.array(fc.oneof(bytes, alike), { maxLength: 300 }), (keys) => {
       const table = new KeyOffsets()

@@ -7,9 +7,7 @@ import type { Role } from '../replicated/replicated-log.ts'
 /** `currentLeaderEpoch` is -1 where the client names none. */
 export function checkLeader(role: Role, currentLeaderEpoch: number): ErrorCode {
   if (currentLeaderEpoch >= 0 && currentLeaderEpoch !== role.epoch) {
-    return currentLeaderEpoch < role.epoch
-      ? ErrorCode.FENCED_LEADER_EPOCH
-      : ErrorCode.UNKNOWN_LEADER_EPOCH
+    return currentLeaderEpoch < role.epoch ? ErrorCode.FENCED_LEADER_EPOCH : ErrorCode.UNKNOWN_LEADER_EPOCH
   }
   return role.kind === 'leader' ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER
 }

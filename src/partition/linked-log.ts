@@ -2,13 +2,7 @@
 // earlier generations, and at promotion ends what the source's producers left behind.
 
 import { asOffset, type LeaderEpoch } from '../base/brand.ts'
-import {
-  isLinked,
-  linkedTopicMessage,
-  LinkPhase,
-  type TopicLink,
-  WITHOUT_SEALING,
-} from '../base/topic-link.ts'
+import { isLinked, linkedTopicMessage, LinkPhase, type TopicLink, WITHOUT_SEALING } from '../base/topic-link.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES, nextOffsetAt, batchBytesAt } from '../records/batch-header.ts'
@@ -69,8 +63,7 @@ export class LinkedLog {
     }
     // Retriable, because the promotion may have finished without this node knowing yet.
     const error = ErrorCode.NOT_ENOUGH_REPLICAS
-    if (records !== null && records.length >= BATCH_HEADER_BYTES)
-      producers.judge.refused(records, error)
+    if (records !== null && records.length >= BATCH_HEADER_BYTES) producers.judge.refused(records, error)
     const message = `topic ${topic} is being promoted; if "chronik link promote" or "chronik link failover" was interrupted, run it again`
     return { ...refused, error, message }
   }
@@ -88,27 +81,17 @@ export class LinkedLog {
   }
 
   /** `catchUp` brings this node's metadata up to date, and is false if it could not. */
-  async write(
-    write: LinkedWrite,
-    catchUp: () => Promise<boolean>,
-    hasTimedOut: () => boolean,
-  ): Promise<LinkedResult> {
+  async write(write: LinkedWrite, catchUp: () => Promise<boolean>, hasTimedOut: () => boolean): Promise<LinkedResult> {
     const { log, producers } = this.#options
     const { epoch } = log.role
     const unready = await this.#prepare(write, catchUp)
     if (unready !== ErrorCode.NONE) return linkedFailure(unready)
     if (hasTimedOut()) return linkedFailure(ErrorCode.REQUEST_TIMED_OUT)
-    if (
-      log.role.kind !== 'leader' ||
-      log.role.epoch !== epoch ||
-      log.handsOver ||
-      !producers.inStep
-    ) {
+    if (log.role.kind !== 'leader' || log.role.epoch !== epoch || log.handsOver || !producers.inStep) {
       return linkedFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
     if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
-    const isSealing =
-      this.#options.link()?.phase === LinkPhase.promoting && write.at !== WITHOUT_SEALING
+    const isSealing = this.#options.link()?.phase === LinkPhase.promoting && write.at !== WITHOUT_SEALING
     const failure = isSealing ? this.seal() : this.#append(write)
     if (failure !== undefined) return failure
     const end = log.logEnd
@@ -152,8 +135,7 @@ export class LinkedLog {
 
   #append({ records, at, logStart }: LinkedWrite): LinkedResult | undefined {
     const end = this.#options.log.logEnd.offset
-    if (end < at)
-      return linkedFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `the log ends at offset ${end}`)
+    if (end < at) return linkedFailure(ErrorCode.OFFSET_OUT_OF_RANGE, `the log ends at offset ${end}`)
     if (records === null || end > at) return undefined
     const problem = copiedBatchesProblem(records, at)
     if (problem !== undefined) return linkedFailure(ErrorCode.INVALID_RECORD, problem)
@@ -178,10 +160,7 @@ export class LinkedLog {
   #abortMarkers(): Uint8Array[] {
     const { producers, clock } = this.#options
     return Array.from(producers.state.ledger.allOpen(), ({ producerId, producerEpoch }) =>
-      buildMarker(
-        { producerId, producerEpoch, coordinatorEpoch: 0, committed: false },
-        clock.nowMs(),
-      ),
+      buildMarker({ producerId, producerEpoch, coordinatorEpoch: 0, committed: false }, clock.nowMs()),
     )
   }
 
@@ -191,9 +170,6 @@ export class LinkedLog {
   }
 }
 
-export function linkedFailure(
-  errorCode: ErrorCode,
-  errorMessage: string | null = null,
-): LinkedResult {
+export function linkedFailure(errorCode: ErrorCode, errorMessage: string | null = null): LinkedResult {
   return { errorCode, errorMessage, logStart: -1, end: -1 }
 }

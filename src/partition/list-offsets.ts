@@ -55,10 +55,7 @@ export interface SearchableRecords {
   readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load'>
 }
 
-export async function listOffset(
-  records: SearchableRecords,
-  request: ListOffsetRequest,
-): Promise<ListOffsetAnswer> {
+export async function listOffset(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
   const { log } = records
   const refused = checkLeader(log.role, request.currentLeaderEpoch)
   if (refused !== ErrorCode.NONE) return failed(refused)
@@ -121,10 +118,7 @@ async function belowEnd(
   return failed(stable.hasFailed ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.OFFSET_NOT_AVAILABLE)
 }
 
-async function latest(
-  records: SearchableRecords,
-  request: ListOffsetRequest,
-): Promise<ListOffsetAnswer> {
+async function latest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
@@ -132,23 +126,15 @@ async function latest(
   return belowEnd(records, request, (offset) => ({ error, offset, timestampMs: -1, leaderEpoch }))
 }
 
-async function largest(
-  records: SearchableRecords,
-  request: ListOffsetRequest,
-): Promise<ListOffsetAnswer> {
+async function largest(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
   const { log } = records
   const error = await confirm(log, request)
   if (error !== ErrorCode.NONE) return failed(error)
-  return orStoreError(() =>
-    belowEnd(records, request, async (end) => answerOf(log, await newestByTime(records, end))),
-  )
+  return orStoreError(() => belowEnd(records, request, async (end) => answerOf(log, await newestByTime(records, end))))
 }
 
 /** The first is the first, whoever leads; that there is none may be for want of what another leader has. */
-async function byTimestamp(
-  records: SearchableRecords,
-  request: ListOffsetRequest,
-): Promise<ListOffsetAnswer> {
+async function byTimestamp(records: SearchableRecords, request: ListOffsetRequest): Promise<ListOffsetAnswer> {
   const { log } = records
   const search = async (end: Offset): Promise<ListOffsetAnswer> =>
     answerOf(log, await firstAtOrAfter(records, request.timestampMs, end))
@@ -178,11 +164,7 @@ interface Hit {
 }
 
 /** The first record at or after `timestampMs`, by the records' own timestamps. */
-async function firstAtOrAfter(
-  records: SearchableRecords,
-  timestampMs: number,
-  end: Offset,
-): Promise<Hit | undefined> {
+async function firstAtOrAfter(records: SearchableRecords, timestampMs: number, end: Offset): Promise<Hit | undefined> {
   const { log } = records
   // The log may have been replaced by a snapshot during a search.
   const below = asOffset(Math.min(end, log.highWatermark))
@@ -224,8 +206,7 @@ async function newestByTime(records: SearchableRecords, end: Offset): Promise<Hi
   const { log, older } = records
   const olderMs = log.localStart > log.logStart ? ((await older?.maxTimestampMs()) ?? -1) : -1
   // No record has this timestamp or a later one.
-  let none =
-    log.segments().reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), olderMs) + 1
+  let none = log.segments().reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), olderMs) + 1
   let best: Hit | undefined
   for (let step = 1; best === undefined; step *= 2) {
     if (none <= 0) return undefined
@@ -248,12 +229,7 @@ function found(log: ReplicatedLog, offset: Offset, timestampMs: number): ListOff
   return { error: ErrorCode.NONE, offset, timestampMs, leaderEpoch }
 }
 
-const NO_SUCH_OFFSET: ListOffsetAnswer = {
-  error: ErrorCode.NONE,
-  offset: NO_OFFSET,
-  timestampMs: -1,
-  leaderEpoch: -1,
-}
+const NO_SUCH_OFFSET: ListOffsetAnswer = { error: ErrorCode.NONE, offset: NO_OFFSET, timestampMs: -1, leaderEpoch: -1 }
 
 function failed(error: ErrorCode): ListOffsetAnswer {
   return { error, offset: NO_OFFSET, timestampMs: -1, leaderEpoch: -1 }

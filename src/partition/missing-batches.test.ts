@@ -12,10 +12,7 @@ test('a producer without state goes on anywhere, but not past a batch of its own
   const { log, clock, partition } = fixture()
   const early = (sequence: number): number => refusal(partition, batchOf(['b'], producer(sequence)))
   const tooFew = { inSyncReplicas: 0 }
-  assert.equal(
-    refusal(partition, batchOf(['a'], producer(7)), tooFew),
-    ErrorCode.NOT_ENOUGH_REPLICAS,
-  )
+  assert.equal(refusal(partition, batchOf(['a'], producer(7)), tooFew), ErrorCode.NOT_ENOUGH_REPLICAS)
   // Sent before the answer came: taken now, it would be before the other for ever.
   assert.equal(early(8), ErrorCode.NOT_ENOUGH_REPLICAS)
   clock.ms += 31_000

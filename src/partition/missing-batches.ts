@@ -12,13 +12,7 @@
 // worse than a new epoch: librdkafka then takes the earlier ones for written.)
 
 import type { ErrorCode } from '../protocol/error-codes.ts'
-import {
-  baseSequenceAt,
-  lastSequenceAt,
-  producerEpochAt,
-  producerIdAt,
-  sequencePlus,
-} from '../records/batch-header.ts'
+import { baseSequenceAt, lastSequenceAt, producerEpochAt, producerIdAt, sequencePlus } from '../records/batch-header.ts'
 
 const PRODUCERS_MAX = 10_000
 /** For so long the next one is taken to come again at any moment. */
@@ -65,8 +59,7 @@ export class MissingBatches {
     } else if (known.producerEpoch > missing.producerEpoch) {
       return
     } else if (isAfter(sequence, known.next)) {
-      if (isAfter(sequence, known.last))
-        this.#byProducer.set(producerId, { ...known, last: sequence })
+      if (isAfter(sequence, known.last)) this.#byProducer.set(producerId, { ...known, last: sequence })
     } else {
       const first = sequence === known.next ? known.firstMs : firstMs
       this.#put(producerId, { ...missing, next: sequence, last: known.last, firstMs: first })
@@ -104,8 +97,7 @@ export class MissingBatches {
   /** The log goes on at `expected` after what it has of the producer: what was taken while nobody looked is not missing. */
   forgetBefore(producerId: number, expected: number): void {
     const missing = this.#byProducer.get(producerId)
-    if (missing !== undefined && isAfter(expected, missing.next))
-      this.#byProducer.delete(producerId)
+    if (missing !== undefined && isAfter(expected, missing.next)) this.#byProducer.delete(producerId)
   }
 
   forgetUpToEpoch(producerId: number, producerEpoch: number): void {

@@ -245,8 +245,7 @@ test('nothing is deleted by what is not known for sure', async () => {
 test('DeleteRecords reaches below what is on the disk, and above', async () => {
   const { partition, starts } = await tiered(4, { 'local.retention.bytes': 0 })
   await partition.applyRetention()
-  const deleted = async (to: number): Promise<Offset | number> =>
-    (await partition.deleteRecords(to)).logStart
+  const deleted = async (to: number): Promise<Offset | number> => (await partition.deleteRecords(to)).logStart
   assert.deepEqual([await deleted(2), starts()], [2, [2, 4]])
   assert.deepEqual([await deleted(5), starts()], [5, [5, 5]])
 })

@@ -19,17 +19,11 @@ type Limits = Pick<TopicConfigs, 'retention.bytes' | 'retention.ms'>
 type LocalLimits = Limits &
   Pick<
     TopicConfigs,
-    | 'local.retention.bytes'
-    | 'local.retention.ms'
-    | 'remote.log.copy.disable'
-    | 'remote.storage.enable'
+    'local.retention.bytes' | 'local.retention.ms' | 'remote.log.copy.disable' | 'remote.storage.enable'
   >
 
 /** What it asks the replica. */
-type Replica = Pick<
-  ReplicatedLog,
-  'epochs' | 'highWatermark' | 'localStart' | 'logEnd' | 'logStart' | 'segments'
->
+type Replica = Pick<ReplicatedLog, 'epochs' | 'highWatermark' | 'localStart' | 'logEnd' | 'logStart' | 'segments'>
 
 export class OldSegments {
   readonly #log: Replica
@@ -149,19 +143,13 @@ export class OldSegments {
     if (state === undefined || !this.#isSafe(state)) return undefined
     const own = segments.flatMap((segment) => beyond(segment, state.end.offset))
     const bytes = state.bytes + bytesOfSegments(own)
-    const walk = await this.#throughOlder(
-      state,
-      () => new RetentionWalk({ ...rules, bytes, upTo: highWatermark }),
-    )
+    const walk = await this.#throughOlder(state, () => new RetentionWalk({ ...rules, bytes, upTo: highWatermark }))
     walk?.through(own)
     return walk !== undefined && walk.end > logStart ? walk.end : undefined
   }
 
   /** Undefined: the first one stays, or the bucket has changed meanwhile. */
-  async #throughOlder(
-    state: TierState,
-    newWalk: () => RetentionWalk,
-  ): Promise<RetentionWalk | undefined> {
+  async #throughOlder(state: TierState, newWalk: () => RetentionWalk): Promise<RetentionWalk | undefined> {
     const { start, end, bytes, manifest } = state
     const first = this.#first
     if (first?.start === start && !newWalk().passes(first.segment)) return undefined
@@ -203,8 +191,7 @@ export class OldSegments {
   }
 }
 
-const isCopied = (config: LocalLimits): boolean =>
-  config['remote.storage.enable'] && !config['remote.log.copy.disable']
+const isCopied = (config: LocalLimits): boolean => config['remote.storage.enable'] && !config['remote.log.copy.disable']
 
 /** What of a segment is not in the bucket. Its bytes count there if it begins there, as in Kafka, so that none counts twice. */
 function beyond(segment: SegmentInfo, tierEnd: Offset): readonly SegmentInfo[] {

@@ -125,10 +125,7 @@ test('what the producer sent passes bit for bit but for base offset and epoch', 
     const stored = records?.chunks[0]
     assert.ok(stored !== undefined)
     const unstamped = [...header.batchesIn(copy)].length === 1 ? copy : assert.fail()
-    assert.deepEqual(
-      Buffer.from(stored.subarray(header.MAGIC_AT)),
-      Buffer.from(unstamped.subarray(header.MAGIC_AT)),
-    )
+    assert.deepEqual(Buffer.from(stored.subarray(header.MAGIC_AT)), Buffer.from(unstamped.subarray(header.MAGIC_AT)))
   }
 })
 
@@ -336,9 +333,7 @@ test('retention reaches records without a time too, counted over a change of the
 })
 
 test('without a cleanup policy everything is kept, and records can still be deleted', async () => {
-  const { log, clock, partition } = fixture({
-    config: { 'retention.ms': 1000, 'cleanup.policy': [] },
-  })
+  const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000, 'cleanup.policy': [] } })
   await produced(partition, batchOf(['a', 'b'])).completed
   clock.ms += 1001
   assert.equal(await partition.applyRetention(), false)

@@ -125,8 +125,7 @@ export class Partition {
         return end === undefined ? end : asOffset(Math.min(end, index.firstOpenOffset ?? end))
       },
       abortedIn: (from, to) => stable.abortedIn(from, to),
-      isRemembered: (producerId, offset) =>
-        !producers.inStep || producers.state.remembers(producerId, offset),
+      isRemembered: (producerId, offset) => !producers.inStep || producers.state.remembers(producerId, offset),
       onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
     })
     this.#stopObserving = this.#observe()
@@ -196,9 +195,7 @@ export class Partition {
    */
   produce(request: ProduceRequest): ProduceResult {
     this.linked.forgetCopiedProducers()
-    return (
-      this.linked.refusal(request.records) ?? appendProduced(this, request, this.#clock.nowMs())
-    )
+    return this.linked.refusal(request.records) ?? appendProduced(this, request, this.#clock.nowMs())
   }
 
   /** As `produce`, for what a restore sends. */
@@ -221,11 +218,7 @@ export class Partition {
   async endOfEpoch(request: {
     readonly leaderEpoch: number
     readonly currentLeaderEpoch: number
-  }): Promise<{
-    readonly error: ErrorCode
-    readonly leaderEpoch: number
-    readonly endOffset: number
-  }> {
+  }): Promise<{ readonly error: ErrorCode; readonly leaderEpoch: number; readonly endOffset: number }> {
     const refused = checkLeader(this.log.role, request.currentLeaderEpoch)
     if (refused !== ErrorCode.NONE) return { error: refused, leaderEpoch: -1, endOffset: -1 }
     const end = this.log.epochs.endOf(asLeaderEpoch(request.leaderEpoch), this.log.logEnd.offset)
@@ -236,9 +229,7 @@ export class Partition {
   }
 
   /** DeleteRecords: `offset` -1 means the high watermark. Answers the new log start once a majority holds it. */
-  async deleteRecords(
-    offset: number,
-  ): Promise<{ readonly error: ErrorCode; readonly logStart: number }> {
+  async deleteRecords(offset: number): Promise<{ readonly error: ErrorCode; readonly logStart: number }> {
     const refused = checkLeader(this.log.role, -1)
     if (refused !== ErrorCode.NONE) return { error: refused, logStart: -1 }
     // The high watermark of a leader that is new, or was replaced, may lie below what was acknowledged.

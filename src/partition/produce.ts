@@ -100,11 +100,7 @@ const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ])
 
-export function appendProduced(
-  target: ProduceTarget,
-  request: ProduceRequest,
-  nowMs: number,
-): ProduceResult {
+export function appendProduced(target: ProduceTarget, request: ProduceRequest, nowMs: number): ProduceResult {
   const result = decide(target, request, nowMs)
   const { records } = request
   // It may not have been looked at yet.
@@ -185,10 +181,7 @@ function sizeProblem({ length }: Uint8Array, config: TopicConfigs): ProduceRefus
   const batchBytesMax = Math.min(config['max.message.bytes'], BATCH_BYTES_MAX)
   if (length > batchBytesMax) {
     const stored = `with compression.type=${config['compression.type']} the batch has ${length} bytes`
-    return refused(
-      ErrorCode.MESSAGE_TOO_LARGE,
-      `${stored}, which exceeds max.message.bytes (${batchBytesMax})`,
-    )
+    return refused(ErrorCode.MESSAGE_TOO_LARGE, `${stored}, which exceeds max.message.bytes (${batchBytesMax})`)
   }
   if (length <= config['segment.bytes']) return undefined
   return refused(
@@ -248,13 +241,7 @@ function checkProducer(
       }
     // What lies before is committed with it.
     case 'old-duplicate':
-      return {
-        kind: 'accepted',
-        baseOffset: undefined,
-        logAppendTimeMs: -1,
-        end: endOfBatch(check.oldest),
-        voters,
-      }
+      return { kind: 'accepted', baseOffset: undefined, logAppendTimeMs: -1, end: endOfBatch(check.oldest), voters }
     default:
       return unreachable(check)
   }
@@ -276,11 +263,7 @@ function checkTransaction(
   return refused(ErrorCode.INVALID_TXN_STATE, message)
 }
 
-function append(
-  target: ProduceTarget,
-  { records, valid, voters }: NewBatch,
-  nowMs: number,
-): ProduceResult {
+function append(target: ProduceTarget, { records, valid, voters }: NewBatch, nowMs: number): ProduceResult {
   const type = target.config['message.timestamp.type']
   const appendTime = type === 'LogAppendTime'
   if (appendTime) {

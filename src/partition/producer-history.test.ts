@@ -29,10 +29,7 @@ const STEPS = [
 ] as const
 type Step = (typeof STEPS)[number]
 
-const PASSING: ReadonlySet<number> = new Set([
-  ErrorCode.NOT_LEADER_OR_FOLLOWER,
-  ErrorCode.NOT_ENOUGH_REPLICAS,
-])
+const PASSING: ReadonlySet<number> = new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_ENOUGH_REPLICAS])
 
 /** A batch that was not acknowledged yet. */
 interface Sent {

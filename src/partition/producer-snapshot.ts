@@ -11,22 +11,9 @@
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import { crc32c } from '../base/crc32c.ts'
-import {
-  int16At,
-  int32At,
-  int64At,
-  int8At,
-  putInt16,
-  putInt32,
-  putInt64,
-} from '../records/batch-header.ts'
+import { int16At, int32At, int64At, int8At, putInt16, putInt32, putInt64 } from '../records/batch-header.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../replication/transaction-level.ts'
-import {
-  BATCHES_PER_PRODUCER,
-  type ProducedBatch,
-  type ProducerEntry,
-  type ProducerState,
-} from './producer-state.ts'
+import { BATCHES_PER_PRODUCER, type ProducedBatch, type ProducerEntry, type ProducerState } from './producer-state.ts'
 import type { LedgerImage } from './transactions/ledger.ts'
 import { decodeTransactions, encodeTransactions } from './transactions/snapshot-section.ts'
 

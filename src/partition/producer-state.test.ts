@@ -60,14 +60,10 @@ test('an unknown producer may start anywhere, a new epoch only at 0, an old epoc
 test('a batch from before the last five is a duplicate only where all since it was seen', () => {
   const state = new ProducerState()
   const append = appender(state)
-  const kindOf = (sequence: number, count = 1): string =>
-    state.check(batch(sequence, count), 0).kind
+  const kindOf = (sequence: number, count = 1): string => state.check(batch(sequence, count), 0).kind
   // The producer began elsewhere, or in a topic that had this name: what came before 41 may be nowhere.
   for (let sequence = 41; sequence < 53; sequence += 2) append(batch(sequence, 2), 2)
-  assert.deepEqual(
-    [kindOf(41, 2), kindOf(39, 2), kindOf(40, 2)],
-    ['old-duplicate', 'out-of-order', 'out-of-order'],
-  )
+  assert.deepEqual([kindOf(41, 2), kindOf(39, 2), kindOf(40, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
   // It reaches into what is remembered.
   assert.equal(kindOf(41, 3), 'out-of-order')
   const found = state.check(batch(41, 2), 0)
@@ -76,10 +72,7 @@ test('a batch from before the last five is a duplicate only where all since it w
   // A gap, as compaction leaves them.
   append(batch(55))
   for (let sequence = 56; sequence < 61; sequence++) append(batch(sequence))
-  assert.deepEqual(
-    [kindOf(55), kindOf(51, 2), kindOf(41, 2)],
-    ['old-duplicate', 'out-of-order', 'out-of-order'],
-  )
+  assert.deepEqual([kindOf(55), kindOf(51, 2), kindOf(41, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
   for (let sequence = 0; sequence < 6; sequence++) append(batch(sequence, 1, 1))
   assert.equal(state.check(batch(0, 1, 1), 0).kind, 'old-duplicate')
   assert.equal(kindOf(55), 'stale-epoch')
@@ -123,9 +116,7 @@ test('producers that were not seen for long are forgotten', () => {
 test('a snapshot gives the same state back; any damage is noticed', () => {
   fc.assert(
     fc.property(
-      fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 3 })), {
-        maxLength: 60,
-      }),
+      fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 3 })), { maxLength: 60 }),
       fc.nat(),
       (appends, damageAt) => {
         const state = new ProducerState()

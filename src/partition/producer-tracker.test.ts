@@ -71,10 +71,7 @@ test('a restart rebuilds producer state from a snapshot and what came after it',
   const snapshot = await log.snapshots.latest(log.logEnd.offset)
   assert.ok(snapshot !== undefined && snapshot.at.offset >= 15 && snapshot.at.offset < 20)
   const restarted = fixture({ log }).partition
-  assert.equal(
-    refusal(restarted, batchOf(['y'], producer(sequence))),
-    ErrorCode.NOT_LEADER_OR_FOLLOWER,
-  )
+  assert.equal(refusal(restarted, batchOf(['y'], producer(sequence))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   await restarted.producers.settled()
   const duplicate = produced(restarted, batchOf([filler], producer(sequence - 3)))
   assert.equal(duplicate.baseOffset, sequence - 3)
@@ -87,10 +84,7 @@ test('the retry of a batch from before a snapshot answers when that was appended
   const original = produced(partition, batchOf(['a'], producer(0)))
   await original.completed
   assert.equal(original.logAppendTimeMs, NOW_MS)
-  await log.snapshots.save(
-    log.logEnd,
-    encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max),
-  )
+  await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
   const { partition: restarted, clock } = fixture({ log, config })
   clock.ms += 1000
   await restarted.producers.settled()
@@ -208,10 +202,7 @@ for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
     const { log, partition } = fixture()
     await produced(partition, batchOf(['a'], producer(0))).completed
     for (const entry of partition.producers.state.entries()) entry.lastSeenMs = lastSeenMs
-    await log.snapshots.save(
-      log.logEnd,
-      encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max),
-    )
+    await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
     const { partition: restarted, clock } = fixture({ log })
     await restarted.producers.settled()
     clock.ms += 60_000

@@ -133,10 +133,7 @@ export class ProducerTracker {
       this.#next = nextOffsetAt(batches, at)
     }
     this.#bytesSinceSnapshot += batches.length
-    if (
-      this.#bytesSinceSnapshot >= SNAPSHOT_BYTES ||
-      this.#batchesSinceSnapshot >= SNAPSHOT_BATCHES
-    ) {
+    if (this.#bytesSinceSnapshot >= SNAPSHOT_BYTES || this.#batchesSinceSnapshot >= SNAPSHOT_BATCHES) {
       this.#saveSnapshotLater()
     }
   }
@@ -244,9 +241,7 @@ export class ProducerTracker {
   async #saveCommitted(): Promise<boolean> {
     const to = this.#log.highWatermark
     if (to < this.#log.logEnd.offset) {
-      const state = await runLimited(this.#rebuilds, () =>
-        this.#snapshots.stateAt(to, this.#nowMs()),
-      )
+      const state = await runLimited(this.#rebuilds, () => this.#snapshots.stateAt(to, this.#nowMs()))
       if (state !== undefined) return this.#snapshots.save(to, state)
     }
     return this.#isLoaded && this.#saveSnapshot()
@@ -273,8 +268,7 @@ export class ProducerTracker {
   close(): void {
     if (this.#closed) return
     this.#closed = true
-    if (this.#isLoaded && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES)
-      this.#saveSnapshotLater()
+    if (this.#isLoaded && this.#bytesSinceSnapshot >= CLOSE_SNAPSHOT_BYTES) this.#saveSnapshotLater()
     this.#isLoaded = false
     this.#rebuild++
     this.#wake()
@@ -282,9 +276,7 @@ export class ProducerTracker {
 
   #saveSnapshotLater(): void {
     this.#saveSnapshot().catch((error: unknown) => {
-      this.#logger.error('a producer snapshot could not be saved', {
-        error: errorText(error),
-      })
+      this.#logger.error('a producer snapshot could not be saved', { error: errorText(error) })
     })
   }
 
@@ -319,9 +311,7 @@ export class ProducerTracker {
       // The log stays readable; idempotent produce and `read_committed` reads of transactions are refused until a rebuild succeeds.
       this.#failedAtMs = this.#clock.monotonicMs()
       this.#failedWithoutTransactions = this.state.ledger.isUnused
-      this.#logger.error('producer state could not be rebuilt from the log', {
-        error: errorText(error),
-      })
+      this.#logger.error('producer state could not be rebuilt from the log', { error: errorText(error) })
     })
   }
 
@@ -357,15 +347,12 @@ export class ProducerTracker {
   /** What lies below the log start is not known here. True: the leader's snapshot will come. */
   #giveUp(): boolean {
     const comes = this.#log.needSnapshot()
-    this.#logger.error(
-      'this replica lost the idempotent producer state for records below the log start offset',
-      {
-        logStart: this.#log.logStart,
-        ...(comes
-          ? { next: 'requesting a snapshot from the leader' }
-          : { next: 'retries by the affected producers cannot be deduplicated' }),
-      },
-    )
+    this.#logger.error('this replica lost the idempotent producer state for records below the log start offset', {
+      logStart: this.#log.logStart,
+      ...(comes
+        ? { next: 'requesting a snapshot from the leader' }
+        : { next: 'retries by the affected producers cannot be deduplicated' }),
+    })
     return comes
   }
 

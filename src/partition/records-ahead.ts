@@ -29,11 +29,7 @@ export function fromFirstRecord(stored: StoredBytes, from: Offset): StoredBytes 
 }
 
 /** The offset of the first batch with a record from `from` on, or the end of what may be read where none lies below that. */
-export async function findRecordAhead(
-  records: WholeLog,
-  from: Offset,
-  end: () => Offset,
-): Promise<Offset> {
+export async function findRecordAhead(records: WholeLog, from: Offset, end: () => Offset): Promise<Offset> {
   for (let next = from; next < end();) {
     const wanted = { from: next, below: end(), maxBytes: SEARCH_BYTES }
     const stored = await readAnywhere(records, wanted)

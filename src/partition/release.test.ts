@@ -26,12 +26,7 @@ interface Opened {
 /** A segment holds one batch. */
 async function opened(world: World, config: Parameters<typeof fixture>[0] = {}): Promise<Opened> {
   const store = await world.open({ directBytesMin: 1, tailCacheBytes: 1 })
-  const node = MultiRaft.alone({
-    env: world.env,
-    nodeId: asNodeId(1),
-    store,
-    timing: DEFAULT_TIMING,
-  })
+  const node = MultiRaft.alone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: world.env.host })
   const log = await world.do(
     host.open({

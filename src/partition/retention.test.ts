@@ -44,15 +44,9 @@ test('by size: the oldest go while what remains is at least retention.bytes', ()
 })
 
 test('nothing above the high watermark goes, and a young segment holds back older ones', () => {
-  assert.equal(
-    retainedFrom({ ...base, nowMs: 1e9, retentionMs: 0, highWatermark: asOffset(19) }),
-    10,
-  )
+  assert.equal(retainedFrom({ ...base, nowMs: 1e9, retentionMs: 0, highWatermark: asOffset(19) }), 10)
   const mixed = [segment(0, 10, 5000), segment(10, 20, 1000), segment(20, 25, 6000)]
-  assert.equal(
-    retainedFrom({ ...base, segments: mixed, nowMs: 6000, retentionMs: 2000 }),
-    undefined,
-  )
+  assert.equal(retainedFrom({ ...base, segments: mixed, nowMs: 6000, retentionMs: 2000 }), undefined)
 })
 
 test('a log start inside a segment stays until that whole segment goes', () => {
@@ -104,10 +98,6 @@ test('records without a time that were there before the start are as old as thei
   const future = { ...segment(10, 20, -1), writtenMs: nowMs + 5000 }
   seen.look([old, future])
   assert.deepEqual([seen.ageMs(old), seen.ageMs(future)], [1001, 0])
-  const input = {
-    ...base,
-    segments: [old, future],
-    untimedAgeMs: (of: SegmentInfo) => seen.ageMs(of),
-  }
+  const input = { ...base, segments: [old, future], untimedAgeMs: (of: SegmentInfo) => seen.ageMs(of) }
   assert.equal(retainedFrom({ ...input, retentionMs: 1000 }), 10)
 })

@@ -32,11 +32,7 @@ export interface RetentionInput extends Omit<RetentionRules, 'bytes' | 'upTo'> {
 /** The new log start, or undefined when everything stays. Only whole segments below the high watermark go. */
 export function retainedFrom(input: RetentionInput): Offset | undefined {
   const { segments, logStart, highWatermark } = input
-  const walk = new RetentionWalk({
-    ...input,
-    bytes: bytesOfSegments(segments),
-    upTo: highWatermark,
-  })
+  const walk = new RetentionWalk({ ...input, bytes: bytesOfSegments(segments), upTo: highWatermark })
   walk.through(segments)
   return walk.end > logStart ? walk.end : undefined
 }

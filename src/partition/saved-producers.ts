@@ -49,9 +49,7 @@ export class SavedProducers {
     }
     if (held.length > 0) return { kind: 'damaged' }
     const [first] = ahead
-    return first === undefined || this.#log.localStart === 0
-      ? { kind: 'none' }
-      : { kind: 'awaited', at: first }
+    return first === undefined || this.#log.localStart === 0 ? { kind: 'none' } : { kind: 'awaited', at: first }
   }
 
   /** Fills an empty state from the snapshot at `offset`. Its times come from another process, whose clock may have been ahead. */
@@ -120,11 +118,7 @@ export class SavedProducers {
 }
 
 /** Whole batches below `below`; undefined when the local start moved past `from` meanwhile. */
-export async function readOrSkip(
-  log: ReplicatedLog,
-  from: Offset,
-  below: Offset,
-): Promise<StoredBytes | undefined> {
+export async function readOrSkip(log: ReplicatedLog, from: Offset, below: Offset): Promise<StoredBytes | undefined> {
   try {
     return await log.read({ from, below, maxBytes: READ_BYTES })
   } catch (error) {

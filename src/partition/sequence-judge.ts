@@ -3,12 +3,7 @@
 
 import type { Offset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import {
-  baseSequenceAt,
-  isControlAt,
-  producerEpochAt,
-  producerIdAt,
-} from '../records/batch-header.ts'
+import { baseSequenceAt, isControlAt, producerEpochAt, producerIdAt } from '../records/batch-header.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { MissingBatches } from './missing-batches.ts'
 import type { ProducerState, SequenceCheck } from './producer-state.ts'
@@ -54,9 +49,7 @@ export class SequenceJudge {
     if (missing !== undefined) {
       const { sequence, error } = missing
       if (error !== undefined) return early(sequence, error)
-      return isKnown
-        ? verdict
-        : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
+      return isKnown ? verdict : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
     }
     const othersLed = this.#options.log.role.epoch > FIRST_EPOCH
     return othersLed && this.#missing.mayFollow(batch, 0, { expected, hasState: isKnown }, nowMs)
@@ -74,12 +67,7 @@ export class SequenceJudge {
     if (this.isWritten(batch)) return
     const producerEpoch = producerEpochAt(batch, 0)
     const sequence = baseSequenceAt(batch, 0)
-    this.#missing.add(producerId, {
-      producerEpoch,
-      sequence,
-      error,
-      sinceMs: this.#options.nowMs(),
-    })
+    this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs: this.#options.nowMs() })
   }
 
   /** True if the batch is known to be the retry of one in the log, and so will not be appended. */

@@ -11,8 +11,7 @@ import { batchOf, fixture } from './testing/fixture.ts'
 test('a leader that may have been replaced does not say what clients would reset their position for', async () => {
   const { log, partition } = fixture()
   await produced(partition, batchOf(['a'], { timestampsMs: [10] })).completed
-  const byTime = (timestampMs: number) =>
-    partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
+  const byTime = (timestampMs: number) => partition.listOffset({ timestampMs, currentLeaderEpoch: -1 })
   log.barrier = { kind: 'unknown', reason: 'leadership-lost' }
   // Another node may have taken and committed records from offset 1 on.
   assert.equal(await errorOf(partition.fetch(at(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -20,10 +19,7 @@ test('a leader that may have been replaced does not say what clients would reset
   assert.equal(await errorOf(partition.fetch(newer)), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal((await byTime(11)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.equal((await byTime(-3)).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  assert.deepEqual(await partition.deleteRecords(2), {
-    error: ErrorCode.NOT_LEADER_OR_FOLLOWER,
-    logStart: -1,
-  })
+  assert.deepEqual(await partition.deleteRecords(2), { error: ErrorCode.NOT_LEADER_OR_FOLLOWER, logStart: -1 })
   // What was found below the high watermark is right, whoever leads.
   assert.equal((await byTime(10)).offset, 0)
   log.barrier = { kind: 'committed' }

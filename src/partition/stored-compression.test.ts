@@ -4,13 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32c } from '../base/crc32c.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import {
-  ATTRIBUTES_AT,
-  batchBytesAt,
-  batchesIn,
-  codecIdAt,
-  crcAt,
-} from '../records/batch-header.ts'
+import { ATTRIBUTES_AT, batchBytesAt, batchesIn, codecIdAt, crcAt } from '../records/batch-header.ts'
 import { codecOf } from '../records/codecs.ts'
 import { at, produced, producer, refusal, values } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'

@@ -20,10 +20,7 @@ export class UntimedSegments {
     const untimed = segments.filter(({ maxTimestampMs, bytes }) => maxTimestampMs < 0 && bytes > 0)
     if (untimed.length === 0 && this.#sinceMs.size === 0) return
     this.#sinceMs = new Map(
-      untimed.map((segment) => [
-        segment.endOffset,
-        this.#sinceMs.get(segment.endOffset) ?? this.#writtenMs(segment),
-      ]),
+      untimed.map((segment) => [segment.endOffset, this.#sinceMs.get(segment.endOffset) ?? this.#writtenMs(segment)]),
     )
   }
 

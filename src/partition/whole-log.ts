@@ -15,10 +15,7 @@ export interface WholeLog {
 type SeekableLog = Pick<ReplicatedLog, 'id' | 'logStart' | 'seekTimestamp'>
 
 /** As ReplicatedLog.read; fails with ObjectStoreError, too. It may take long below the local start. */
-export async function readAnywhere(
-  { log, older }: WholeLog,
-  request: ReadRequest,
-): Promise<StoredBytes> {
+export async function readAnywhere({ log, older }: WholeLog, request: ReadRequest): Promise<StoredBytes> {
   try {
     return await log.read(request)
   } catch (error) {

@@ -120,14 +120,10 @@ export const API_VERSIONS_KEY = API_KEYS.ApiVersions.key
 export const PRODUCE_KEY = API_KEYS.Produce.key
 
 /** Only these requests may be as large as a record batch. */
-export const carriesRecords = (key: number): boolean =>
-  key === PRODUCE_KEY || key === LINK_API_KEYS.WriteLinked.key
+export const carriesRecords = (key: number): boolean => key === PRODUCE_KEY || key === LINK_API_KEYS.WriteLinked.key
 
 const BY_KEY: ReadonlyMap<number, ApiInfo & { readonly name: ApiName }> = new Map(
-  Object.entries(ALL_API_KEYS).map(([name, info]) => [
-    info.key,
-    { ...info, name: name as ApiName },
-  ]),
+  Object.entries(ALL_API_KEYS).map(([name, info]) => [info.key, { ...info, name: name as ApiName }]),
 )
 
 /** Undefined for a key that neither Kafka nor Chronik has. */

@@ -112,9 +112,7 @@ export const APIS = {
 
 export type KnownApi = keyof typeof APIS
 
-const BY_KEY: ReadonlyMap<number, AnyApi> = new Map(
-  Object.values(APIS).map((api) => [api.key, api]),
-)
+const BY_KEY: ReadonlyMap<number, AnyApi> = new Map(Object.values(APIS).map((api) => [api.key, api]))
 
 /** Undefined for an API whose messages this codec does not have. */
 export function apiByKey(key: number): AnyApi | undefined {

@@ -100,8 +100,7 @@ test('tagged fields are written in order, and only when they differ from their d
 
 test('unknown tags are skipped; tags out of order, repeated or of a wrong size are refused', () => {
   const head = '01' + 'ffffffffffffffff' + '01' + '00'
-  const read = (tags: string): ValueOf<typeof sample> =>
-    sample.decode(Buffer.from(head + tags, 'hex'), 2)
+  const read = (tags: string): ValueOf<typeof sample> => sample.decode(Buffer.from(head + tags, 'hex'), 2)
   assert.deepEqual(read('02' + '0005' + '0200000007' + '09020102').more, [7])
   for (const tags of [
     '02' + '09020102' + '0005' + '0200000007',
@@ -118,8 +117,7 @@ test('unknown tags are skipped; tags out of order, repeated or of a wrong size a
 })
 
 test('null is a length of -1, and only where it is allowed', () => {
-  const read = (hex: string, version: number): ValueOf<typeof sample> =>
-    sample.decode(Buffer.from(hex, 'hex'), version)
+  const read = (hex: string, version: number): ValueOf<typeof sample> => sample.decode(Buffer.from(hex, 'hex'), version)
   assert.equal(read('0000' + 'ffffffffffffffff' + '0000' + 'ffffffff', 1).entries, null)
   for (const [hex, version] of [
     ['0000' + 'ffffffff', 0],
@@ -159,10 +157,7 @@ test('fields that a version lacks have their defaults after reading, and default
 })
 
 test('values of the wrong kind are refused by name', () => {
-  const wrong = new MessageFormat<unknown, unknown>(
-    { name: 'Wrong', versions: [0, 0] },
-    sample.node,
-  )
+  const wrong = new MessageFormat<unknown, unknown>({ name: 'Wrong', versions: [0, 0] }, sample.node)
   for (const value of [
     { name: 5, entries: [] },
     { name: '', entries: 'none' },
@@ -199,16 +194,11 @@ test('versioned records carry their version', () => {
 test('a newer consumer protocol is read as the last one known', () => {
   const written = encodeVersioned(consumerProtocolSubscription, 3, { topics: ['t'], rackId: 'r' })
   const newer = Buffer.concat([Buffer.from('0007', 'hex'), written.subarray(2), Buffer.alloc(9)])
-  const { version, value } = decodeVersioned(consumerProtocolSubscription, newer, {
-    newerAs: 'last',
-  })
+  const { version, value } = decodeVersioned(consumerProtocolSubscription, newer, { newerAs: 'last' })
   assert.equal(version, 7)
   assert.deepEqual(value.topics, ['t'])
   assert.equal(value.rackId, 'r')
   assert.throws(() => decodeVersioned(consumerProtocolSubscription, newer), ProtocolError)
   const negative = Buffer.from('ffff', 'hex')
-  assert.throws(
-    () => decodeVersioned(consumerProtocolSubscription, negative, { newerAs: 'last' }),
-    ProtocolError,
-  )
+  assert.throws(() => decodeVersioned(consumerProtocolSubscription, negative, { newerAs: 'last' }), ProtocolError)
 })

@@ -82,16 +82,10 @@ function within(version: number, since: number | undefined, until: number | unde
 
 function compileField(field: Field, version: Version): CompiledField {
   const { nullableSince, nullableUntil } = field.options
-  const nullable =
-    field.type.kind === 'nullable' && within(version.number, nullableSince, nullableUntil)
+  const nullable = field.type.kind === 'nullable' && within(version.number, nullableSince, nullableUntil)
   const codec = compile(field.type, version, { nullable })
   const standard = defaultOf(field)
-  return {
-    name: field.name,
-    codec,
-    default: standard,
-    fallback: isOmittable(field.options) ? standard : undefined,
-  }
+  return { name: field.name, codec, default: standard, fallback: isOmittable(field.options) ? standard : undefined }
 }
 
 /** The rule that the input types follow (`Omittable` in schema.ts). */
@@ -111,10 +105,7 @@ function structCodec(node: StructNode, version: Version, options: Nullability): 
     if (!within(version.number, since, until)) {
       if (ignorable !== true) absent.push(field)
     } else if (tag !== undefined && within(version.number, taggedSince, undefined)) {
-      assert(
-        version.flexible,
-        () => `tagged field ${field.name} in a version without tagged fields`,
-      )
+      assert(version.flexible, () => `tagged field ${field.name} in a version without tagged fields`)
       const compiled = compileField(field, version)
       const codec = writesNull ? withZeroForNull(compiled.codec) : compiled.codec
       tagged.push({ ...compiled, codec, tag, writesNull })
@@ -171,18 +162,12 @@ function withZeroForNull(codec: ValueCodec): ValueCodec {
       reader.skip(1)
       return null
     },
-    encode: (writer, value) =>
-      value === null || value === undefined ? writer.int8(0) : codec.encode(writer, value),
+    encode: (writer, value) => (value === null || value === undefined ? writer.int8(0) : codec.encode(writer, value)),
   }
 }
 
 /** KIP-482: the tags ascend; what is unknown is skipped. */
-function decodeTagged(
-  reader: Reader,
-  known: readonly TaggedField[],
-  value: Values,
-  count: number,
-): void {
+function decodeTagged(reader: Reader, known: readonly TaggedField[], value: Values, count: number): void {
   if (count * 2 > reader.remaining) reader.fail(`${count} tagged fields`)
   let previous = -1
   for (let i = 0; i < count; i++) {

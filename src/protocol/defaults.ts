@@ -5,10 +5,7 @@ import { ZERO_UUID, type FieldOptions, type TypeNode } from './schema.ts'
 type Values = Record<string, unknown>
 
 /** The value that stands for "not given". Shared, so arrays and structs are frozen. */
-export function defaultOf(field: {
-  readonly type: TypeNode
-  readonly options: FieldOptions
-}): unknown {
+export function defaultOf(field: { readonly type: TypeNode; readonly options: FieldOptions }): unknown {
   if (field.options.default !== undefined) return field.options.default
   return zeroOf(field.type)
 }

@@ -47,13 +47,7 @@ function asStruct(writer: Writer, value: unknown): Values {
   return value as Values
 }
 
-function loopingWalk({
-  fields,
-  defaults,
-  flexible,
-  readTagged,
-  writeRest,
-}: StructLayout): FieldWalk {
+function loopingWalk({ fields, defaults, flexible, readTagged, writeRest }: StructLayout): FieldWalk {
   return {
     decode(reader) {
       const value = { ...defaults }
@@ -95,9 +89,7 @@ function generatedWalk(layout: StructLayout): FieldWalk {
   })
   const rareTests = rare
     ?.map((key) => JSON.stringify(key))
-    .map(
-      (name) => `(value[${name}] !== undefined && !sameValue(value[${name}], defaults[${name}]))`,
-    )
+    .map((name) => `(value[${name}] !== undefined && !sameValue(value[${name}], defaults[${name}]))`)
   const text = `'use strict'
     const { fields, defaults, readTagged, writeRest } = layout;
     ${each((_, i) => `const { codec: codec${i}, fallback: fallback${i} } = fields[${i}];`)}

@@ -104,9 +104,7 @@ test('a large frame grows with what has arrived', () => {
 })
 
 test('bytes that are put into lent room make the same frames, also where those grow', () => {
-  const payloads = [2_500_000, 7, 150_000].map((size) =>
-    new Uint8Array(size).map((_, i) => i % 251),
-  )
+  const payloads = [2_500_000, 7, 150_000].map((size) => new Uint8Array(size).map((_, i) => i % 251))
   const stream = Buffer.concat(payloads.map(framed))
   const splitter = new FrameSplitter({ frameBytesMax: 100_000_000 })
   const out: Uint8Array[] = []

@@ -106,9 +106,7 @@ export class FrameSplitter {
     const bytes = this.#sizeBytes
     const size = (bytes[0]! << 24) | (bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!
     if (size < 0 || size > this.#frameBytesMax) {
-      throw new ProtocolError(
-        `the frame declares ${size} bytes, but at most ${this.#frameBytesMax} are allowed`,
-      )
+      throw new ProtocolError(`the frame declares ${size} bytes, but at most ${this.#frameBytesMax} are allowed`)
     }
     return size
   }

@@ -20,15 +20,7 @@ const readText = (path: string): string => readFileSync(path, 'utf8')
 const SEED = 20_261_122
 const MUTATIONS_PER_VECTOR = 40
 
-const LENGTHS = [
-  '7fffffff',
-  '80000000',
-  'ffffffff',
-  'fffffffe',
-  '00ffffff',
-  '7fff',
-  '8000',
-] as const
+const LENGTHS = ['7fffffff', '80000000', 'ffffffff', 'fffffffe', '00ffffff', '7fff', '8000'] as const
 const VARINTS = ['ffffffff0f', 'ffffffffff', 'ffffff7f', '8080808000', '00', '01'] as const
 
 type Mutation = (bytes: Buffer, random: Random) => Buffer
@@ -161,12 +153,7 @@ test('an announced length is refused before memory is taken for it', () => {
 
 test('a beginning is never refused where the whole is not, and the whole is where it is malformed', () => {
   const random = seeded(SEED)
-  const outcome = (
-    message: (typeof MESSAGES)[number],
-    version: number,
-    here: Uint8Array,
-    bytes: number,
-  ) => {
+  const outcome = (message: (typeof MESSAGES)[number], version: number, here: Uint8Array, bytes: number) => {
     try {
       message.read(new Reader(here, bytes), version)
       return 'whole'
@@ -185,12 +172,10 @@ test('a beginning is never refused where the whole is not, and the whole is wher
       }
       for (let i = 0; i < 5; i++) {
         const mutant = mutate(bytes, random)
-        const whole =
-          attempt(() => message.decodePrefix(mutant, version)) === undefined ? 'refused' : 'whole'
+        const whole = attempt(() => message.decodePrefix(mutant, version)) === undefined ? 'refused' : 'whole'
         assert.equal(outcome(message, version, mutant, mutant.length), whole)
         const part = mutant.subarray(0, below(random, mutant.length + 1))
-        if (whole === 'whole')
-          assert.notEqual(outcome(message, version, part, mutant.length), 'refused')
+        if (whole === 'whole') assert.notEqual(outcome(message, version, part, mutant.length), 'refused')
       }
     }
   }

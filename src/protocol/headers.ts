@@ -101,10 +101,7 @@ export function encodeResponseHeader(
   if (hasTaggedResponseHeader(request)) writer.unsignedVarint(0)
 }
 
-function hasTaggedResponseHeader(request: {
-  readonly apiKey: number
-  readonly apiVersion: number
-}): boolean {
+function hasTaggedResponseHeader(request: { readonly apiKey: number; readonly apiVersion: number }): boolean {
   if (request.apiKey === API_VERSIONS_KEY) return false
   const info = apiInfo(request.apiKey)
   if (info === undefined) throw new ProtocolError(`unknown api key ${request.apiKey}`)

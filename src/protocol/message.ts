@@ -133,23 +133,12 @@ export interface Api<
 export type AnyApi = Api
 
 /** Its key, and where its compact versions begin, are in the table of all of Kafka's APIs. */
-export function api<
-  const Name extends ApiName,
-  Request extends StructNode,
-  Response extends StructNode,
->(definition: {
+export function api<const Name extends ApiName, Request extends StructNode, Response extends StructNode>(definition: {
   readonly name: Name
   readonly versions: readonly [min: number, max: number]
   readonly request: Request
   readonly response: Response
-}): Api<
-  Out<Request>,
-  In<Request>,
-  Out<Response>,
-  In<Response>,
-  (typeof ALL_API_KEYS)[Name]['key'],
-  Name
-> {
+}): Api<Out<Request>, In<Request>, Out<Response>, In<Response>, (typeof ALL_API_KEYS)[Name]['key'], Name> {
   const { name, versions } = definition
   const { key, flexibleSince } = ALL_API_KEYS[name]
   return {
@@ -158,33 +147,19 @@ export function api<
     minVersion: versions[0],
     maxVersion: versions[1],
     flexibleSince,
-    request: new MessageFormat(
-      { name: `${name}Request`, versions, flexibleSince },
-      definition.request,
-    ),
-    response: new MessageFormat(
-      { name: `${name}Response`, versions, flexibleSince },
-      definition.response,
-    ),
+    request: new MessageFormat({ name: `${name}Request`, versions, flexibleSince }, definition.request),
+    response: new MessageFormat({ name: `${name}Response`, versions, flexibleSince }, definition.response),
   }
 }
 
 /** What a server reads. */
-export type RequestOf<A> = A extends { readonly request: MessageFormat<infer R, infer _> }
-  ? R
-  : never
+export type RequestOf<A> = A extends { readonly request: MessageFormat<infer R, infer _> } ? R : never
 /** What a client writes. */
-export type RequestInputOf<A> = A extends { readonly request: MessageFormat<infer _, infer R> }
-  ? R
-  : never
+export type RequestInputOf<A> = A extends { readonly request: MessageFormat<infer _, infer R> } ? R : never
 /** What a client reads. */
-export type ResponseOf<A> = A extends { readonly response: MessageFormat<infer R, infer _> }
-  ? R
-  : never
+export type ResponseOf<A> = A extends { readonly response: MessageFormat<infer R, infer _> } ? R : never
 /** What a server writes. */
-export type ResponseInputOf<A> = A extends { readonly response: MessageFormat<infer _, infer R> }
-  ? R
-  : never
+export type ResponseInputOf<A> = A extends { readonly response: MessageFormat<infer _, infer R> } ? R : never
 
 export type ValueOf<M> = M extends MessageFormat<infer V, infer _> ? V : never
 export type InputOf<M> = M extends MessageFormat<infer _, infer I> ? I : never

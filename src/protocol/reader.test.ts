@@ -4,8 +4,7 @@ import { ProtocolError } from './errors.ts'
 import { Reader } from './reader.ts'
 
 test('a string that is read can be written again, although malformed UTF-8 grows threefold', () => {
-  const read = (length: number, byte: number): string =>
-    new Reader(Buffer.alloc(length, byte)).string(length)
+  const read = (length: number, byte: number): string => new Reader(Buffer.alloc(length, byte)).string(length)
   assert.equal(read(32_767, 0x61).length, 32_767)
   assert.equal(Buffer.byteLength(read(10_922, 0xff)), 32_766)
   assert.throws(() => read(10_923, 0xff), ProtocolError)

@@ -38,9 +38,7 @@ export class Reader {
    * what would, and is not here, throws MissingBytes.
    */
   constructor(bytes: Uint8Array, messageBytes = bytes.byteLength) {
-    this.#bytes = Buffer.isBuffer(bytes)
-      ? bytes
-      : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
+    this.#bytes = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     this.#end = messageBytes
     this.#readable = bytes.byteLength
   }

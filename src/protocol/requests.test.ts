@@ -19,19 +19,13 @@ function frameOf(chunks: readonly Uint8Array[]): Buffer {
 
 test('a request comes back with its header and body, in every version', () => {
   const partition = { index: 3, records: new Uint8Array([1, 2]), restoreAt: -1 }
-  const body = {
-    acks: -1,
-    timeoutMs: 30_000,
-    topicData: [{ name: 'events', partitionData: [partition] }],
-  }
+  const body = { acks: -1, timeoutMs: 30_000, topicData: [{ name: 'events', partitionData: [partition] }] }
   for (let version = 0; version <= 12; version++) {
     const chunks = encodeRequest(produce, version, { correlationId: 77, clientId: 'é' }, body)
     const { header, body: rest } = decodeRequestHeader(frameOf(chunks))
     assert.deepEqual(header, { apiKey: 0, apiVersion: version, correlationId: 77, clientId: 'é' })
     const decoded = produce.request.decode(rest, version)
-    assert.deepEqual(decoded.topicData, [
-      { topicId: 'AAAAAAAAAAAAAAAAAAAAAA', ...body.topicData[0] },
-    ])
+    assert.deepEqual(decoded.topicData, [{ topicId: 'AAAAAAAAAAAAAAAAAAAAAA', ...body.topicData[0] }])
     assert.equal(decoded.transactionalId, null)
   }
 })
@@ -42,9 +36,7 @@ test('records travel by reference', () => {
     responses: [
       {
         topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
-        partitions: [
-          { partitionIndex: 0, errorCode: 0, highWatermark: 9, abortedTransactions: null, records },
-        ],
+        partitions: [{ partitionIndex: 0, errorCode: 0, highWatermark: 9, abortedTransactions: null, records }],
       },
     ],
   })
@@ -104,12 +96,7 @@ test('a tagged field of a request header may be unknown, but not large', () => {
     const header = Buffer.concat(writer.finish())
     const tail = new Writer()
     for (const varint of [1, 7, bytes]) tail.unsignedVarint(varint)
-    return Buffer.concat([
-      header.subarray(0, -1),
-      ...tail.finish(),
-      Buffer.alloc(bytes),
-      Buffer.of(9),
-    ])
+    return Buffer.concat([header.subarray(0, -1), ...tail.finish(), Buffer.alloc(bytes), Buffer.of(9)])
   }
   assert.deepEqual([...decodeRequestHeader(withField(4096)).body], [9])
   assert.throws(() => decodeRequestHeader(withField(4097)), ProtocolError)

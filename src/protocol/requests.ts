@@ -48,10 +48,7 @@ export function decodeResponse<Response, Input>(
   version: number,
   frame: Uint8Array,
 ): { readonly correlationId: number; readonly body: Response } {
-  const { correlationId, body } = decodeResponseHeader(frame, {
-    apiKey: api.key,
-    apiVersion: version,
-  })
+  const { correlationId, body } = decodeResponseHeader(frame, { apiKey: api.key, apiVersion: version })
   return { correlationId, body: api.response.decode(body, version) }
 }
 

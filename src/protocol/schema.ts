@@ -94,13 +94,9 @@ type StructOut<F extends readonly Field[]> = {
 }
 type StructIn<F extends readonly Field[]> = Flat<
   {
-    readonly [E in F[number] as Omittable<E['options']> extends true ? never : E['name']]: In<
-      E['type']
-    >
+    readonly [E in F[number] as Omittable<E['options']> extends true ? never : E['name']]: In<E['type']>
   } & {
-    readonly [E in F[number] as Omittable<E['options']> extends true ? E['name'] : never]?:
-      | In<E['type']>
-      | undefined
+    readonly [E in F[number] as Omittable<E['options']> extends true ? E['name'] : never]?: In<E['type']> | undefined
   }
 >
 
@@ -137,9 +133,7 @@ export function nullable<T extends TypeNode>(inner: T): Type<Out<T> | null, In<T
   return { kind: 'nullable', inner }
 }
 
-export function struct<const F extends readonly Field[]>(
-  fields: F,
-): Type<StructOut<F>, StructIn<F>> & StructNode {
+export function struct<const F extends readonly Field[]>(fields: F): Type<StructOut<F>, StructIn<F>> & StructNode {
   return { kind: 'struct', fields }
 }
 

@@ -59,10 +59,7 @@ export interface ShareStatePort {
     stateEpoch: number,
     partitions: readonly (ObservedSharePartition & { readonly startOffset: number })[],
   ): Promise<ShareStateResult[]>
-  summarize(
-    groupId: string,
-    partitions: readonly ShareTopicPartition[],
-  ): Promise<ShareStateSummary[]>
+  summarize(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateSummary[]>
   /**
    * Succeeds where there is no state, too. FENCED_STATE_EPOCH as for `initialize`. The state of deleted topics is removed
    * without this call.

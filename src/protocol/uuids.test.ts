@@ -30,12 +30,6 @@ test('the bytes that a text was read from may change', () => {
 })
 
 test('other text is no UUID', () => {
-  for (const text of [
-    '',
-    'a'.repeat(21),
-    'a'.repeat(23),
-    `${'a'.repeat(21)}+`,
-    `${'a'.repeat(21)}=`,
-  ])
+  for (const text of ['', 'a'.repeat(21), 'a'.repeat(23), `${'a'.repeat(21)}+`, `${'a'.repeat(21)}=`])
     assert.equal(uuidBytes(text), undefined, text)
 })

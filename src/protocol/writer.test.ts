@@ -82,12 +82,7 @@ test('values that do not fit are refused', () => {
 })
 
 test('integers beyond ±2^53 are refused on reading', () => {
-  for (const hex of [
-    '0020000000000000',
-    '7fffffffffffffff',
-    '8000000000000000',
-    'ffe0000000000000',
-  ]) {
+  for (const hex of ['0020000000000000', '7fffffffffffffff', '8000000000000000', 'ffe0000000000000']) {
     assert.throws(() => new Reader(Buffer.from(hex, 'hex')).int64(), { name: 'ProtocolError' }, hex)
   }
   assert.equal(new Reader(Buffer.from('001fffffffffffff', 'hex')).int64(), Number.MAX_SAFE_INTEGER)

@@ -111,8 +111,7 @@ export class Writer {
 
   uuid(value: string): void {
     const bytes = uuidBytes(value)
-    if (bytes === undefined)
-      return this.fail(`'${value}' is not a UUID of 22 URL-safe base64 characters`)
+    if (bytes === undefined) return this.fail(`'${value}' is not a UUID of 22 URL-safe base64 characters`)
     const at = this.#room(16)
     this.#buffer.set(bytes, at)
   }

@@ -4,13 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
 import { nextEra } from '../base/era.ts'
-import {
-  eventsOfLoss,
-  judgeLoss,
-  lossStateOf,
-  type ReplicaState,
-  type StoredShape,
-} from './accepted-loss.ts'
+import { eventsOfLoss, judgeLoss, lossStateOf, type ReplicaState, type StoredShape } from './accepted-loss.ts'
 import { Cluster } from './testing/cluster.ts'
 import { runSchedule } from './testing/schedule.ts'
 import { crashSeen, ledByFirst } from './testing/scripts.ts'
@@ -70,14 +64,8 @@ test('nothing is accepted with a leader, with a majority that is whole, or while
   assert.deepEqual(judge(whole(9), lost(), { ...lost(), led: true }), { kind: 'led' })
   assert.deepEqual(judge(whole(9), lost(), whole(2)), { kind: 'electable' })
   assert.deepEqual(judge(whole(9), whole(9), undefined), { kind: 'electable' })
-  assert.deepEqual(judge(whole(9), lost(), undefined), {
-    ...{ kind: 'unheard', nodes: [3] },
-    enough: true,
-  })
-  assert.deepEqual(judge(lost(), lost(), undefined), {
-    ...{ kind: 'unheard', nodes: [3] },
-    enough: false,
-  })
+  assert.deepEqual(judge(whole(9), lost(), undefined), { ...{ kind: 'unheard', nodes: [3] }, enough: true })
+  assert.deepEqual(judge(lost(), lost(), undefined), { ...{ kind: 'unheard', nodes: [3] }, enough: false })
 })
 
 test('a suspect with a leader, or beyond the term, is told nothing; nor is one that is whole', () => {
@@ -100,8 +88,7 @@ test('R10: a log that lacks what came after removed tombstones goes first, while
   const torso = new Single({ suspect: true, end: 6 })
   const shape = stored(torso.raft, 7)
   assert.deepEqual(lossStateOf(torso.raft, shape).end, at(1, 0))
-  for (const event of eventsOfLoss(torso.raft, shape, { term: term(2), nowMs: 0 }))
-    torso.step(event)
+  for (const event of eventsOfLoss(torso.raft, shape, { term: term(2), nowMs: 0 })) torso.step(event)
   assert.deepEqual([torso.raft.suspect, torso.raft.end, torso.raft.term], [true, at(1, 0), 2])
 })
 

@@ -99,16 +99,11 @@ export function judgeLoss(voters: ReadonlyMap<NodeId, ReplicaState | undefined>)
   if (unheard.length > 0) {
     return { kind: 'unheard', nodes: unheard, enough: unheard.length >= missing }
   }
-  const highest = heard.reduce(
-    (most, [, { term }]) => (term > most ? term : most),
-    heard[0]![1].term,
-  )
+  const highest = heard.reduce((most, [, { term }]) => (term > most ? term : most), heard[0]![1].term)
   const term = nextEra(highest)
   // One that is whole might lead.
   const torsos = heard.filter(([, { suspect, torso }]) => !suspect && torso)
   if (torsos.length > 0) return { kind: 'lost', clear: torsos.map(([node]) => node), term }
-  const longestFirst = suspects.toSorted(([, { end }], [, other]) =>
-    comparePositions(other.end, end),
-  )
+  const longestFirst = suspects.toSorted(([, { end }], [, other]) => comparePositions(other.end, end))
   return { kind: 'lost', clear: longestFirst.slice(0, missing).map(([node]) => node), term }
 }

@@ -6,15 +6,11 @@ import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { Durability, NOTHING } from './durability.ts'
 
-const at = (epoch: number, offset: number): Position => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
+const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 const term = asLeaderEpoch
 const hardState = { term: term(3), votedFor: asNodeId(1), suspect: false }
 
-const durability = (log = at(2, 10)): Durability =>
-  new Durability({ log, logStart: asOffset(0), hardState })
+const durability = (log = at(2, 10)): Durability => new Durability({ log, logStart: asOffset(0), hardState })
 
 test('what is acknowledged is durable and verified, both', () => {
   assert.deepEqual(durability().acknowledgeable(term(3), at(2, 4)), at(2, 4))

@@ -76,11 +76,7 @@ export class Elections<B extends BatchRef> {
     this.newTerm()
     this.#candidacy = Math.floor(this.#random() * 2 ** 32)
     this.#logStart = log.logStart
-    this.#replica.saveHardState({
-      ...hardState,
-      term: asLeaderEpoch(term + 1),
-      votedFor: self,
-    })
+    this.#replica.saveHardState({ ...hardState, term: asLeaderEpoch(term + 1), votedFor: self })
   }
 
   /** As candidate, when something became durable. True: its vote for itself did, and the requests have left. */

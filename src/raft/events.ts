@@ -12,12 +12,7 @@ import type { BatchRef, FreeMessage, Message } from './messages.ts'
 export type RaftEvent<B extends BatchRef> =
   /** Time has passed; due once `deadlineMs` is reached. */
   | { readonly kind: 'tick'; readonly nowMs: number }
-  | {
-      readonly kind: 'message'
-      readonly from: NodeId
-      readonly message: Message<B>
-      readonly nowMs: number
-    }
+  | { readonly kind: 'message'; readonly from: NodeId; readonly message: Message<B>; readonly nowMs: number }
   /** Storage: everything at or below is durable. */
   | {
       readonly kind: 'durable'
@@ -29,12 +24,7 @@ export type RaftEvent<B extends BatchRef> =
   /** This leader's log accepted batches of its own. */
   | { readonly kind: 'appended'; readonly end: Position }
   /** The leader's node lists this group among those it leads in that epoch (law R8). */
-  | {
-      readonly kind: 'leader-claim'
-      readonly leader: NodeId
-      readonly epoch: LeaderEpoch
-      readonly nowMs: number
-    }
+  | { readonly kind: 'leader-claim'; readonly leader: NodeId; readonly epoch: LeaderEpoch; readonly nowMs: number }
   /** The leader's node is no longer supported, or no longer lists this group (law R8). */
   | { readonly kind: 'leader-unsupported'; readonly nowMs: number }
   /** A node can be reached again. Any node of the cluster may become a voter, so the driver reports them all. */
@@ -47,12 +37,7 @@ export type RaftEvent<B extends BatchRef> =
    * Hand leadership over (thesis 3.10). `urgent`: what is not committed is not waited for. A leader whose bytes are damaged may be unable
    * to commit it, where another replica needs those bytes.
    */
-  | {
-      readonly kind: 'transfer'
-      readonly to: NodeId
-      readonly urgent?: boolean
-      readonly nowMs: number
-    }
+  | { readonly kind: 'transfer'; readonly to: NodeId; readonly urgent?: boolean; readonly nowMs: number }
   /** Not as leader. Law R5: what the log holds can't be relied on. It begins anew, as that of a suspect. */
   | { readonly kind: 'distrust' }
   /**
@@ -62,12 +47,7 @@ export type RaftEvent<B extends BatchRef> =
    * `voters`, for at most one replica of the group, suspect or not: the configuration that the surviving logs have lost. The replica
    * begins the epoch `term` with it, like a leader of that term that crashed at once.
    */
-  | {
-      readonly kind: 'accept-loss'
-      readonly term: LeaderEpoch
-      readonly voters?: VoterSet
-      readonly nowMs: number
-    }
+  | { readonly kind: 'accept-loss'; readonly term: LeaderEpoch; readonly voters?: VoterSet; readonly nowMs: number }
   /** The replicas outside the configuration that are sent committed entries whenever this one leads. Voters in the list are ignored. */
   | { readonly kind: 'learners'; readonly nodes: readonly NodeId[] }
   /** Begin a change of voters (law R7). It is ignored unless `canChangeVoters`, and may be called off; the driver then repeats it. */

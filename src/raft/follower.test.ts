@@ -9,10 +9,7 @@ import { crashSeen, deliverAll, lead, leadUnheard, ledByFirst } from './testing/
 
 const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
 
-const at = (epoch: number, offset: number): Position => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
+const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 const ends = (cluster: Cluster): Position[] => cluster.nodes.map(({ raft }) => raft.end)
 

@@ -6,13 +6,7 @@ import { asOffset, type NodeId, type Offset } from '../base/brand.ts'
 import { eraOf } from '../base/era.ts'
 import { comparePositions, type Position } from '../base/position.ts'
 import type { InstallPoint } from './events.ts'
-import type {
-  AppendAck,
-  AppendRequest,
-  BatchRef,
-  ClearRequest,
-  InstallRequest,
-} from './messages.ts'
+import type { AppendAck, AppendRequest, BatchRef, ClearRequest, InstallRequest } from './messages.ts'
 import type { Replica } from './replica.ts'
 
 export class Follower<B extends BatchRef> {
@@ -83,10 +77,7 @@ export class Follower<B extends BatchRef> {
     const { log } = this.#replica
     let at = prev
     for (const { epoch, start, voters } of starts) {
-      assert(
-        epoch > at.epoch && start === at.offset,
-        () => `epoch start (${epoch}, ${start}) out of place`,
-      )
+      assert(epoch > at.epoch && start === at.offset, () => `epoch start (${epoch}, ${start}) out of place`)
       if (!log.hasEpoch(epoch)) {
         if (comparePositions(log.end, at) > 0 && !this.#cut(at)) return undefined
         log.startEpoch(epoch, voters)
@@ -140,10 +131,7 @@ export class Follower<B extends BatchRef> {
         this.#mismatch(from, at)
         return
       }
-      assert(
-        keep.offset >= commit.offset || this.#isOutlived,
-        'an install in place of what is committed',
-      )
+      assert(keep.offset >= commit.offset || this.#isOutlived, 'an install in place of what is committed')
       // Law R7: the log may have held configurations between the two positions, which the reset forgets.
       if (comparePositions(keep, at) > 0) this.#replica.raiseFloor(keep)
       this.#beginAnew({ logStart, begin, epochs, tombstonesRemovedBelow })

@@ -17,8 +17,7 @@ function leader(options: { voters?: number; logStart?: number } = {}): Single {
   return single
 }
 
-const tickAt = (single: Single, nowMs: number): Effects<BatchRef> =>
-  single.step({ kind: 'tick', nowMs })
+const tickAt = (single: Single, nowMs: number): Effects<BatchRef> => single.step({ kind: 'tick', nowMs })
 
 const goes = (single: Single, peer: number, nowMs = NOW): Effects<BatchRef> =>
   single.step({ kind: 'peer-down', peer: asNodeId(peer), nowMs })
@@ -27,12 +26,7 @@ const transfer = (single: Single, to: number, urgent = false): Effects<BatchRef>
   single.step({ kind: 'transfer', to: asNodeId(to), urgent, nowMs: NOW })
 
 const defers = (single: Single, from: number, nowMs = NOW): Effects<BatchRef> =>
-  single.step({
-    kind: 'message',
-    from: asNodeId(from),
-    message: { kind: 'deferred', term: term(2) },
-    nowMs,
-  })
+  single.step({ kind: 'message', from: asNodeId(from), message: { kind: 'deferred', term: term(2) }, nowMs })
 
 const isAsked = (single: Single, follower: number): boolean => single.next(follower) !== undefined
 

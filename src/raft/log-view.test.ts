@@ -10,19 +10,12 @@ import { firstVoters } from './testing/voters.ts'
 import type { BatchRef } from './messages.ts'
 import { at, term } from './testing/single.ts'
 
-const start = (epoch: number, offset: number): EpochStart => ({
-  epoch: term(epoch),
-  start: asOffset(offset),
-})
+const start = (epoch: number, offset: number): EpochStart => ({ epoch: term(epoch), start: asOffset(offset) })
 
 /** Epoch 1 from 0 to 6; epoch 2 got no data; epoch 4 from 6 to 9. */
 const logView = (logStart = 0): LogView<BatchRef> =>
   new LogView(
-    {
-      logStart: asOffset(logStart),
-      end: at(4, 9),
-      epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]),
-    },
+    { logStart: asOffset(logStart), end: at(4, 9), epochs: new EpochTable([start(1, 0), start(2, 6), start(4, 6)]) },
     firstVoters(3),
   )
 

@@ -139,10 +139,7 @@ export class LogView<B extends BatchRef> {
   }
 
   truncate(to: Position): void {
-    assert(
-      this.holds(to),
-      () => `truncation to (${to.epoch}, ${to.offset}), which the log does not hold`,
-    )
+    assert(this.holds(to), () => `truncation to (${to.epoch}, ${to.offset}), which the log does not hold`)
     assert(comparePositions(to, this.#end) < 0, 'a truncation that removes nothing')
     this.#epochs.truncate(to)
     this.#end = { epoch: this.#epochs.last, offset: to.offset }

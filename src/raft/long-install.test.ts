@@ -10,11 +10,7 @@ test('a leader whose only follower is being sent an install stays', () => {
   single.step({ kind: 'peer-down', peer: asNodeId(3), nowMs: NOW })
   single.sync()
   single.send(2)
-  const empty = {
-    end: at(1, 2),
-    epochs: [{ epoch: term(1), start: asOffset(0) }],
-    logStart: asOffset(0),
-  }
+  const empty = { end: at(1, 2), epochs: [{ epoch: term(1), start: asOffset(0) }], logStart: asOffset(0) }
   single.receive(2, { kind: 'mismatch', term: term(2), prev: at(1, 6), ...empty })
   const plan = single.next(2)
   assert.equal(plan?.kind, 'install')

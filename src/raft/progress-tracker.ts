@@ -136,10 +136,7 @@ export class ProgressTracker<B extends BatchRef> {
   acknowledged(node: NodeId, message: AppendAck): void {
     const follower = this.#followers.get(node)
     if (follower === undefined) return
-    assert(
-      comparePositions(message.durable, this.#replica.log.end) <= 0,
-      () => `${node} acknowledges above the end`,
-    )
+    assert(comparePositions(message.durable, this.#replica.log.end) <= 0, () => `${node} acknowledges above the end`)
     if (!follower.begun(message.begunBelow)) return
     follower.accepted(message.accepted)
     if (message.round > follower.round) follower.round = message.round
@@ -226,8 +223,7 @@ export class ProgressTracker<B extends BatchRef> {
 
   // The only voter without progress is the leader itself. The first two are fields, so that an acknowledgement allocates no closure.
 
-  readonly #matchOf = (voter: NodeId): Position =>
-    this.#followers.get(voter)?.match ?? this.#ownMatch
+  readonly #matchOf = (voter: NodeId): Position => this.#followers.get(voter)?.match ?? this.#ownMatch
 
   readonly #follows = (voter: NodeId): boolean => {
     const follower = this.#followers.get(voter)

@@ -48,11 +48,7 @@ export class Progress {
   /** Law R5: met as suspect, and not as whole since. */
   suspicion: Suspicion | undefined
 
-  constructor(options: {
-    readonly up: boolean
-    readonly next: Position
-    readonly isVoter: boolean
-  }) {
+  constructor(options: { readonly up: boolean; readonly next: Position; readonly isVoter: boolean }) {
     this.isVoter = options.isVoter
     this.state = options.up ? 'probe' : 'down'
     this.next = options.next

@@ -198,13 +198,7 @@ test('R2, R10: of a log that an install replaces nothing is acknowledged, nor of
   const starts = [{ epoch: term(2), start: asOffset(6) }]
   single.receive(2, { ...APPEND, term: term(2), starts, batches: [batch(6, 50)] })
   single.sync()
-  const install = {
-    ...INSTALL,
-    term: term(3),
-    logStart: asOffset(10),
-    begin: asOffset(10),
-    keep: at(1, 10),
-  }
+  const install = { ...INSTALL, term: term(3), logStart: asOffset(10), begin: asOffset(10), keep: at(1, 10) }
   const { log, committed } = single.receive(3, install)
   assert.deepEqual(
     log.map(({ kind }) => kind),

@@ -22,10 +22,7 @@ test(`${SEEDS} random schedules of replicas that begin apart: safe throughout, a
 })
 
 const planted: readonly Variant[] = [
-  {
-    name: 'sends as if its bytes began where readers may',
-    local: { localStart: asLocalStart(0) },
-  },
+  { name: 'sends as if its bytes began where readers may', local: { localStart: asLocalStart(0) } },
   {
     name: 'tells others where its own bytes begin',
     outgoing: ({ accepted }, _, message) =>

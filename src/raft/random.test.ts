@@ -35,8 +35,7 @@ test('schedules that once found something', () => {
 })
 
 test('a seed decides everything', () => {
-  const trace = (seed: number): string =>
-    runSchedule({ seed, steps: 300, traced: true }).trace.join('\n')
+  const trace = (seed: number): string => runSchedule({ seed, steps: 300, traced: true }).trace.join('\n')
   assert.equal(trace(7), trace(7))
   assert.notEqual(trace(7), trace(8))
 })

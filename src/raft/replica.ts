@@ -33,10 +33,7 @@ export class Replica<B extends BatchRef> {
   #commit: Position
 
   constructor({ self, directoryId, voters, hardState, log }: ReplicaOptions) {
-    assert(
-      hardState.term >= log.end.epoch,
-      () => `the log ends in ${log.end.epoch}, above the term ${hardState.term}`,
-    )
+    assert(hardState.term >= log.end.epoch, () => `the log ends in ${log.end.epoch}, above the term ${hardState.term}`)
     this.self = self
     this.#directoryId = directoryId
     this.log = new LogView(log, voters)
@@ -106,10 +103,7 @@ export class Replica<B extends BatchRef> {
   /** It never moves back, except with `beginAnew`. */
   setCommit(to: Position): void {
     if (comparePositions(to, this.#commit) <= 0) return
-    assert(
-      comparePositions(to, this.log.end) <= 0,
-      () => `commit ${to.epoch}, ${to.offset} above the end`,
-    )
+    assert(comparePositions(to, this.log.end) <= 0, () => `commit ${to.epoch}, ${to.offset} above the end`)
     this.#commit = to
     this.out.committed(to)
     this.out.replicate()

@@ -9,12 +9,7 @@ import { TIMING } from './testing/test-node.ts'
 import { ACK, APPEND, at, kinds, NOW, Single, term } from './testing/single.ts'
 
 const claim = (single: Single, leader: number, epoch = 1): Effects<BatchRef> =>
-  single.step({
-    kind: 'leader-claim',
-    leader: asNodeId(leader),
-    epoch: term(epoch),
-    nowMs: NOW,
-  })
+  single.step({ kind: 'leader-claim', leader: asNodeId(leader), epoch: term(epoch), nowMs: NOW })
 
 const reply = (forTerm: number) =>
   ({ kind: 'pre-vote-reply', term: term(1), forTerm: term(forTerm), granted: true }) as const

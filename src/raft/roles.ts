@@ -127,10 +127,7 @@ export class Roles<B extends BatchRef> {
       const exit = this.#asLeader.tick(nowMs)
       if (exit?.kind === 'campaign') this.#campaignFor(exit.voters, nowMs)
       else if (exit !== undefined) this.#becomeFollower(this.#term, undefined, nowMs)
-    } else if (
-      this.#elections.grants ||
-      (this.#role === 'candidate' && !this.#elections.requested)
-    ) {
+    } else if (this.#elections.grants || (this.#role === 'candidate' && !this.#elections.requested)) {
       // A vote is not durable yet: another election would only wait for the same disk.
       this.#timer.retry(nowMs)
     } else {
@@ -164,9 +161,7 @@ export class Roles<B extends BatchRef> {
 
   get #mayCampaign(): boolean {
     const replica = this.#replica
-    return (
-      this.#fit && !this.#suspect && replica.isVoter() && !replica.isBelowFloor(replica.log.end)
-    )
+    return this.#fit && !this.#suspect && replica.isVoter() && !replica.isBelowFloor(replica.log.end)
   }
 
   #preVote(nowMs: number): void {
@@ -262,12 +257,7 @@ export class Roles<B extends BatchRef> {
    * Law R8: quiet only while the leader's node is up and claims the epoch. A leader that is known by a message alone may
    * have stepped down since; without a claim this replica tries for an election after a while.
    */
-  #becomeFollower(
-    term: LeaderEpoch,
-    leader: NodeId | undefined,
-    nowMs: number,
-    claimed = false,
-  ): void {
+  #becomeFollower(term: LeaderEpoch, leader: NodeId | undefined, nowMs: number, claimed = false): void {
     if (term > this.#term) {
       const { hardState, out } = this.#replica
       this.#replica.saveHardState({ ...hardState, term, votedFor: undefined })
@@ -356,8 +346,7 @@ export class Roles<B extends BatchRef> {
     this.#up.delete(peer)
     this.#asLeader?.peerDown(peer, nowMs)
     if (this.#leader === peer) this.loseLeader(nowMs)
-    else if (this.#leader === undefined && this.#replica.voters.has(peer))
-      this.#timer.peerDown(nowMs)
+    else if (this.#leader === undefined && this.#replica.voters.has(peer)) this.#timer.peerDown(nowMs)
   }
 
   // Messages
@@ -389,10 +378,7 @@ export class Roles<B extends BatchRef> {
 
   #onTermMessage(
     from: NodeId,
-    message: Exclude<
-      Message<B>,
-      { kind: 'pre-vote' | 'pre-vote-reply' | 'vote' | 'append' | 'install' }
-    >,
+    message: Exclude<Message<B>, { kind: 'pre-vote' | 'pre-vote-reply' | 'vote' | 'append' | 'install' }>,
     nowMs: number,
   ): void {
     switch (message.kind) {

@@ -18,10 +18,7 @@ export interface LeadersState<B extends BatchRef> {
 }
 
 /** Undefined: nothing for now. A follower that retention or the removal of tombstones passed by becomes one to install. */
-export function planFor<B extends BatchRef>(
-  follower: Progress,
-  leader: LeadersState<B>,
-): SendPlan | undefined {
+export function planFor<B extends BatchRef>(follower: Progress, leader: LeadersState<B>): SendPlan | undefined {
   switch (follower.state) {
     case 'down':
     case 'deferred':
@@ -38,10 +35,7 @@ export function planFor<B extends BatchRef>(
   }
 }
 
-function hasNews<B extends BatchRef>(
-  follower: Progress,
-  { log, commit, limit }: LeadersState<B>,
-): boolean {
+function hasNews<B extends BatchRef>(follower: Progress, { log, commit, limit }: LeadersState<B>): boolean {
   return (
     comparePositions(follower.next, limit) < 0 ||
     comparePositions(follower.commitSent, commit) < 0 ||
@@ -49,11 +43,7 @@ function hasNews<B extends BatchRef>(
   )
 }
 
-function append<B extends BatchRef>(
-  follower: Progress,
-  leader: LeadersState<B>,
-  probe: boolean,
-): SendPlan | undefined {
+function append<B extends BatchRef>(follower: Progress, leader: LeadersState<B>, probe: boolean): SendPlan | undefined {
   const { log, limit } = leader
   const prev = follower.next
   if (prev.offset < beginOf(leader) || !log.holds(prev) || lacksTombstones(follower, leader)) {
@@ -98,10 +88,7 @@ const beginOf = <B extends BatchRef>({ log, local }: Beginning<B>): Offset =>
   asOffset(Math.max(log.logStart, local.localStart))
 
 /** Where the leader can begin to send. A log that goes on from there stays as it is. */
-export function startOf<B extends BatchRef>(
-  leader: Beginning<B>,
-  epochMax: LeaderEpoch,
-): InstallPlan {
+export function startOf<B extends BatchRef>(leader: Beginning<B>, epochMax: LeaderEpoch): InstallPlan {
   const { logStart, epochs: table } = leader.log
   const { tombstonesRemovedBelow } = leader.local
   const begin = beginOf(leader)

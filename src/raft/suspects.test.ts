@@ -19,10 +19,7 @@ import {
   voterRestarts,
 } from './testing/scripts.ts'
 
-const at = (epoch: number, offset: number): Position => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
+const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
 
@@ -229,11 +226,7 @@ test('R5: five voters, two suspects: both are whole again once all answer', () =
   cluster.connectAll()
   cluster.settle()
   for (const id of [4, 5]) {
-    assert.deepEqual(cluster.node(id).durable.hardState, {
-      term: 1,
-      votedFor: 1,
-      suspect: false,
-    })
+    assert.deepEqual(cluster.node(id).durable.hardState, { term: 1, votedFor: 1, suspect: false })
   }
 })
 

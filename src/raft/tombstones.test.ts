@@ -26,8 +26,7 @@ function behind(): Cluster {
   return cluster
 }
 
-const valuesOf = (cluster: Cluster, id: number): string[] =>
-  cluster.node(id).durable.batches.map(({ value }) => value)
+const valuesOf = (cluster: Cluster, id: number): string[] => cluster.node(id).durable.batches.map(({ value }) => value)
 
 test('a follower that ends below them begins anew: message by message', () => {
   const cluster = behind()
@@ -289,9 +288,7 @@ test('R5: who distrusts its log begins anew at its start, as a suspect, and ackn
   assert.equal(hardState?.suspect, true)
   const epochs = [{ epoch: term(1), start: asOffset(0) }]
   const tombstonesRemovedBelow = asOffset(0)
-  assert.deepEqual(log, [
-    { kind: 'install', logStart: 2, begin: 2, epochs, tombstonesRemovedBelow },
-  ])
+  assert.deepEqual(log, [{ kind: 'install', logStart: 2, begin: 2, epochs, tombstonesRemovedBelow }])
   const [mismatch] = send
   assert.ok(mismatch?.to === 2 && mismatch.message.kind === 'mismatch')
   assert.deepEqual(mismatch.message.end, at(1, 2))

@@ -43,9 +43,7 @@ function finish(cluster: Cluster): { leader: number; voters: string } {
     cluster.settle()
     cluster.heartbeats()
     const running = cluster.nodes.flatMap(({ core }) => (core === undefined ? [] : [core]))
-    const leader = running.find(
-      (core) => core.established && core.acceptsAppends && !core.voters.isJoint,
-    )
+    const leader = running.find((core) => core.established && core.acceptsAppends && !core.voters.isJoint)
     if (leader !== undefined) return { leader: leader.self, voters: leader.voters.toString() }
     cluster.tick(running.toSorted((a, b) => a.deadlineMs - b.deadlineMs)[0]!.self)
   }
@@ -114,10 +112,7 @@ test('a drain that does not commit in time is cancelled, and appends flow until 
   const leader = cluster.core(1)
   for (const acceptsAppends of [false, true, false]) {
     cluster.tick(1)
-    assert.deepEqual(
-      [leader.acceptsAppends, leader.deadlineMs - cluster.nowMs],
-      [acceptsAppends, TIMING.transferMs],
-    )
+    assert.deepEqual([leader.acceptsAppends, leader.deadlineMs - cluster.nowMs], [acceptsAppends, TIMING.transferMs])
   }
 })
 
@@ -212,11 +207,7 @@ test('a new leader begins the joint epoch again, and then finishes the change', 
   cluster.settle()
   kill(cluster, 1)
   assert.deepEqual(finish(cluster), { leader: 2, voters: '1,2,4' })
-  assert.deepEqual(configurations(cluster, 2).slice(1), [
-    '1,2,3 -> 1,2,4',
-    '1,2,3 -> 1,2,4',
-    '1,2,4',
-  ])
+  assert.deepEqual(configurations(cluster, 2).slice(1), ['1,2,3 -> 1,2,4', '1,2,3 -> 1,2,4', '1,2,4'])
 })
 
 test('R10: a change does not finish before a majority of the new set has the log start', () => {
@@ -259,20 +250,13 @@ test('R5: a suspect learner heals although it is always behind the commit, and n
 
 test('a log reset raises the floor: the replica neither votes nor campaigns below it', () => {
   const single = new Single()
-  const install = {
-    ...INSTALL,
-    term: term(3),
-    keep: at(3, 20),
-    tombstonesRemovedBelow: asOffset(20),
-  }
+  const install = { ...INSTALL, term: term(3), keep: at(3, 20), tombstonesRemovedBelow: asOffset(20) }
   const { hardState, log } = single.receive(2, install)
   assert.deepEqual([hardState?.floor, log.map(({ kind }) => kind)], [at(3, 20), ['install']])
   single.sync()
   assert.deepEqual(kinds(single.tick()), [])
   const vote = (inTerm: number, offset: number): string[] => [
-    ...kinds(
-      single.receive(3, { kind: 'vote', term: term(inTerm), end: at(3, offset), candidacy: 1 }),
-    ),
+    ...kinds(single.receive(3, { kind: 'vote', term: term(inTerm), end: at(3, offset), candidacy: 1 })),
     ...kinds(single.sync()),
   ]
   assert.deepEqual([vote(4, 19), vote(5, 20)], [['vote-refusal to 3'], ['vote-grant to 3']])
@@ -325,16 +309,7 @@ test('a deleted replica does not elect an old voter that never heard of the chan
 /** In every other schedule, so that more changes come to an end. */
 const CALM = {
   name: 'calm',
-  focus: {
-    crash: 0.2,
-    cut: 0.2,
-    partition: 0.2,
-    fill: 0.1,
-    fitness: 0.1,
-    transfer: 0.2,
-    time: 0.4,
-    compact: 6,
-  },
+  focus: { crash: 0.2, cut: 0.2, partition: 0.2, fill: 0.1, fitness: 0.1, transfer: 0.2, time: 0.4, compact: 6 },
 }
 
 const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 40)

@@ -105,8 +105,7 @@ export class VoterChange<B extends BatchRef> {
     const drain = this.#drain
     if (drain === undefined) return undefined
     const isEligible = this.#mayLead(this.#replica.self)
-    if (isEligible && this.#isDrained(drain.voters))
-      return { kind: 'campaign', voters: drain.voters }
+    if (isEligible && this.#isDrained(drain.voters)) return { kind: 'campaign', voters: drain.voters }
     if (!isEligible || nowMs >= drain.untilMs) this.cancel(nowMs)
     else this.#deadlineMs = drain.untilMs
     return undefined
@@ -150,9 +149,7 @@ export class VoterChange<B extends BatchRef> {
   }
 
   #handOver(nowMs: number): VoterChangeStep | undefined {
-    const successors = this.#tracker.voters.final.nodes.filter(
-      (node) => this.#isReady(node) && this.#mayLead(node),
-    )
+    const successors = this.#tracker.voters.final.nodes.filter((node) => this.#isReady(node) && this.#mayLead(node))
     if (successors.length === 0) return this.#retryLater(nowMs)
     // A transfer that fails pauses appends for `transferMs`; they flow as long again before the next one.
     this.#backoffUntilMs = nowMs + 2 * this.#timing.transferMs

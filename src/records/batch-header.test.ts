@@ -52,25 +52,20 @@ test('the readers agree with a DataView on every field', () => {
 
 test('integers are read and written as a DataView does', () => {
   fc.assert(
-    fc.property(
-      fc.maxSafeInteger(),
-      fc.integer(),
-      fc.integer({ min: -0x8000, max: 0x7fff }),
-      (a, b, c) => {
-        const bytes = new Uint8Array(15)
-        const view = new DataView(bytes.buffer)
-        header.putInt64(bytes, 1, a)
-        header.putInt32(bytes, 9, b)
-        header.putInt16(bytes, 13, c)
-        assert.equal(view.getBigInt64(1), BigInt(a))
-        assert.equal(view.getInt32(9), b)
-        assert.equal(view.getInt16(13), c)
-        assert.equal(header.int64At(bytes, 1), a)
-        assert.equal(header.int32At(bytes, 9), b)
-        assert.equal(header.int16At(bytes, 13), c)
-        assert.equal(header.int8At(bytes, 13), view.getInt8(13))
-      },
-    ),
+    fc.property(fc.maxSafeInteger(), fc.integer(), fc.integer({ min: -0x8000, max: 0x7fff }), (a, b, c) => {
+      const bytes = new Uint8Array(15)
+      const view = new DataView(bytes.buffer)
+      header.putInt64(bytes, 1, a)
+      header.putInt32(bytes, 9, b)
+      header.putInt16(bytes, 13, c)
+      assert.equal(view.getBigInt64(1), BigInt(a))
+      assert.equal(view.getInt32(9), b)
+      assert.equal(view.getInt16(13), c)
+      assert.equal(header.int64At(bytes, 1), a)
+      assert.equal(header.int32At(bytes, 9), b)
+      assert.equal(header.int16At(bytes, 13), c)
+      assert.equal(header.int8At(bytes, 13), view.getInt8(13))
+    }),
   )
 })
 
@@ -79,19 +74,10 @@ test('an int64 beyond the safe integers is never read as a safe one', () => {
     fc.property(fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }), (value) => {
       const bytes = new Uint8Array(8)
       new DataView(bytes.buffer).setBigInt64(0, value)
-      const safe =
-        value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER)
+      const safe = value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER)
       assert.equal(Number.isSafeInteger(header.int64At(bytes, 0)), safe)
     }),
-    {
-      examples: [
-        [2n ** 53n],
-        [2n ** 53n - 1n],
-        [2n ** 53n + 1n],
-        [-(2n ** 53n) - 1n],
-        [2n ** 63n - 1n],
-      ],
-    },
+    { examples: [[2n ** 53n], [2n ** 53n - 1n], [2n ** 53n + 1n], [-(2n ** 53n) - 1n], [2n ** 63n - 1n]] },
   )
 })
 

@@ -83,8 +83,7 @@ export function putInt64(bytes: Uint8Array, at: number, value: number): void {
   putInt32(bytes, at + 4, value - high * 0x1_0000_0000)
 }
 
-export const baseOffsetAt = (bytes: Uint8Array, at: number): Offset =>
-  asOffset(int64At(bytes, at + BASE_OFFSET_AT))
+export const baseOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(int64At(bytes, at + BASE_OFFSET_AT))
 
 /** Bytes of the whole batch, header and length field included. Below `BATCH_HEADER_BYTES` in a damaged batch. */
 export const batchBytesAt = (bytes: Uint8Array, at: number): number =>
@@ -98,35 +97,29 @@ export const magicAt = (bytes: Uint8Array, at: number): number => int8At(bytes, 
 /** Unsigned, as `crc32c` gives it. */
 export const crcAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + CRC_AT) >>> 0
 
-export const attributesAt = (bytes: Uint8Array, at: number): number =>
-  int16At(bytes, at + ATTRIBUTES_AT)
+export const attributesAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + ATTRIBUTES_AT)
 
-export const codecIdAt = (bytes: Uint8Array, at: number): number =>
-  bytes[at + ATTRIBUTES_AT + 1]! & CODEC_MASK
+export const codecIdAt = (bytes: Uint8Array, at: number): number => bytes[at + ATTRIBUTES_AT + 1]! & CODEC_MASK
 
 export const isTransactionalAt = (bytes: Uint8Array, at: number): boolean =>
   (attributesAt(bytes, at) & TRANSACTIONAL_BIT) !== 0
 
-export const isControlAt = (bytes: Uint8Array, at: number): boolean =>
-  (attributesAt(bytes, at) & CONTROL_BIT) !== 0
+export const isControlAt = (bytes: Uint8Array, at: number): boolean => (attributesAt(bytes, at) & CONTROL_BIT) !== 0
 
 export const isLogAppendTimeAt = (bytes: Uint8Array, at: number): boolean =>
   (attributesAt(bytes, at) & TIMESTAMP_TYPE_BIT) !== 0
 
-export const lastOffsetDeltaAt = (bytes: Uint8Array, at: number): number =>
-  int32At(bytes, at + LAST_OFFSET_DELTA_AT)
+export const lastOffsetDeltaAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + LAST_OFFSET_DELTA_AT)
 
 /** Inclusive. Kept by compaction, even where the last record is gone. */
 export const lastOffsetAt = (bytes: Uint8Array, at: number): Offset =>
   asOffset(baseOffsetAt(bytes, at) + lastOffsetDeltaAt(bytes, at))
 
 /** The offset after the batch. */
-export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset =>
-  asOffset(lastOffsetAt(bytes, at) + 1)
+export const nextOffsetAt = (bytes: Uint8Array, at: number): Offset => asOffset(lastOffsetAt(bytes, at) + 1)
 
 /** Milliseconds since 1970; the delete horizon where `DELETE_HORIZON_BIT` is set. */
-export const baseTimestampAt = (bytes: Uint8Array, at: number): number =>
-  int64At(bytes, at + BASE_TIMESTAMP_AT)
+export const baseTimestampAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + BASE_TIMESTAMP_AT)
 
 /**
  * Milliseconds since 1970; -1 where the batch holds no timestamp. A batch of another log may have any int64 there, and the journal, the
@@ -139,8 +132,7 @@ export function maxTimestampAt(bytes: Uint8Array, at: number): number {
 }
 
 /** -1 when the producer is not idempotent. Rounded beyond ±2^53, which only a batch of another log can be. */
-export const producerIdAt = (bytes: Uint8Array, at: number): number =>
-  int64At(bytes, at + PRODUCER_ID_AT)
+export const producerIdAt = (bytes: Uint8Array, at: number): number => int64At(bytes, at + PRODUCER_ID_AT)
 
 /** A bigint only beyond the safe integers, so equal ids are the same key of a map. */
 export function exactProducerIdAt(bytes: Uint8Array, at: number): number | bigint {
@@ -148,11 +140,9 @@ export function exactProducerIdAt(bytes: Uint8Array, at: number): number | bigin
   return Number.isSafeInteger(producerId) ? producerId : bigInt64At(bytes, at + PRODUCER_ID_AT)
 }
 
-export const producerEpochAt = (bytes: Uint8Array, at: number): number =>
-  int16At(bytes, at + PRODUCER_EPOCH_AT)
+export const producerEpochAt = (bytes: Uint8Array, at: number): number => int16At(bytes, at + PRODUCER_EPOCH_AT)
 
-export const baseSequenceAt = (bytes: Uint8Array, at: number): number =>
-  int32At(bytes, at + BASE_SEQUENCE_AT)
+export const baseSequenceAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + BASE_SEQUENCE_AT)
 
 /** Sequences wrap from 2^31 − 1 to 0. */
 export const lastSequenceAt = (bytes: Uint8Array, at: number): number => {
@@ -165,16 +155,10 @@ export function sequencePlus(sequence: number, count: number): number {
   return (sequence + count) & 0x7fff_ffff
 }
 
-export const recordCountAt = (bytes: Uint8Array, at: number): number =>
-  int32At(bytes, at + RECORD_COUNT_AT)
+export const recordCountAt = (bytes: Uint8Array, at: number): number => int32At(bytes, at + RECORD_COUNT_AT)
 
 /** Stamps base offset and leader epoch in place. Both lie outside the CRC, so it stays right. */
-export function stampBatch(
-  bytes: Uint8Array,
-  at: number,
-  baseOffset: Offset,
-  leaderEpoch: LeaderEpoch,
-): void {
+export function stampBatch(bytes: Uint8Array, at: number, baseOffset: Offset, leaderEpoch: LeaderEpoch): void {
   putInt64(bytes, at + BASE_OFFSET_AT, baseOffset)
   putInt32(bytes, at + LEADER_EPOCH_AT, leaderEpoch)
 }
@@ -233,11 +217,7 @@ export function summarizeBatches(bytes: Uint8Array): BatchSummary[] {
  * Stamps concatenated batches, whose base offsets are contiguous from any base, so that the first starts at `baseOffset`;
  * returns their summaries as stamped.
  */
-export function stampBatches(
-  bytes: Uint8Array,
-  baseOffset: Offset,
-  leaderEpoch: LeaderEpoch,
-): BatchSummary[] {
+export function stampBatches(bytes: Uint8Array, baseOffset: Offset, leaderEpoch: LeaderEpoch): BatchSummary[] {
   let summaries: BatchSummary[] | undefined
   let next = baseOffset
   for (let at = 0; at < bytes.length;) {

@@ -96,11 +96,7 @@ export class BatchBuilder {
     header.putInt64(head, header.BASE_TIMESTAMP_AT, this.#baseTimestampMs)
     header.putInt64(head, header.MAX_TIMESTAMP_AT, this.#maxTimestampMs)
     header.putInt64(head, header.PRODUCER_ID_AT, producer?.producerId ?? header.NO_PRODUCER_ID)
-    header.putInt16(
-      head,
-      header.PRODUCER_EPOCH_AT,
-      producer?.producerEpoch ?? header.NO_PRODUCER_EPOCH,
-    )
+    header.putInt16(head, header.PRODUCER_EPOCH_AT, producer?.producerEpoch ?? header.NO_PRODUCER_EPOCH)
     header.putInt32(head, header.BASE_SEQUENCE_AT, producer?.baseSequence ?? header.NO_SEQUENCE)
     header.putInt32(head, header.RECORD_COUNT_AT, this.#count)
     const payload = this.#bytes.subarray(header.BATCH_HEADER_BYTES, this.#end)

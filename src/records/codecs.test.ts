@@ -10,10 +10,9 @@ import { CODECS, codecId, codecOf, compress, decompress, type Codec } from './co
 import { StreamDecoder, type StreamFormat } from './stream-decoder.ts'
 import { xxhash32 } from './xxhash32.ts'
 
-const snappyjs: {
-  compress(input: Uint8Array): Uint8Array
-  uncompress(input: Uint8Array): Uint8Array
-} = createRequire(import.meta.url)('snappyjs')
+const snappyjs: { compress(input: Uint8Array): Uint8Array; uncompress(input: Uint8Array): Uint8Array } = createRequire(
+  import.meta.url,
+)('snappyjs')
 
 const COMPRESSED: readonly Codec[] = ['gzip', 'snappy', 'lz4', 'zstd']
 const MAX = 1 << 24
@@ -101,13 +100,9 @@ test('snappy: others read what we write, and we read what they write, framed and
   const property = (bytes: Uint8Array): void => {
     const raw = snappyjs.compress(bytes)
     assert.ok(Buffer.from(expand('snappy', raw)).equals(bytes))
+    assert.ok(Buffer.from(expand('snappy', xerial([raw, raw]))).equals(Buffer.concat([bytes, bytes])))
     assert.ok(
-      Buffer.from(expand('snappy', xerial([raw, raw]))).equals(Buffer.concat([bytes, bytes])),
-    )
-    assert.ok(
-      Buffer.concat(
-        xerialChunks(compress('snappy', bytes)).map((chunk) => snappyjs.uncompress(chunk)),
-      ).equals(bytes),
+      Buffer.concat(xerialChunks(compress('snappy', bytes)).map((chunk) => snappyjs.uncompress(chunk))).equals(bytes),
     )
   }
   fc.assert(fc.property(content, property))
@@ -139,9 +134,7 @@ test('a second lz4 frame is refused, since Java reads only the first', () => {
 })
 
 test('truncation at every byte is found', () => {
-  const bytes = Buffer.from(
-    'a record, and another record, and another record, and yet another one.',
-  )
+  const bytes = Buffer.from('a record, and another record, and another record, and yet another one.')
   for (const codec of COMPRESSED) {
     const packed = compress(codec, bytes)
     for (let cut = 0; cut < packed.length; cut++) {
@@ -170,13 +163,9 @@ test('hostile bytes give a result, never an exception or more output than allowe
     { numRuns: 2000 },
   )
   fc.assert(
-    fc.property(
-      fc.constantFrom(...COMPRESSED),
-      fc.uint8Array({ maxLength: 64 }),
-      (codec, bytes) => {
-        decompress(codec, bytes, 1000)
-      },
-    ),
+    fc.property(fc.constantFrom(...COMPRESSED), fc.uint8Array({ maxLength: 64 }), (codec, bytes) => {
+      decompress(codec, bytes, 1000)
+    }),
     { numRuns: 2000 },
   )
 })
@@ -186,14 +175,8 @@ test('declared sizes are checked before they are allocated', () => {
     // A raw block that claims 4 GiB − 1.
     ['snappy', [0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0]],
     // A chunk that claims more than is left, and a negative one.
-    [
-      'snappy',
-      [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0x7f, 0xff, 0xff, 0xff],
-    ],
-    [
-      'snappy',
-      [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff],
-    ],
+    ['snappy', [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0x7f, 0xff, 0xff, 0xff]],
+    ['snappy', [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1, 0xff, 0xff, 0xff, 0xff]],
   ]
   for (const [codec, bytes] of cases) {
     assert.equal(decompress(codec, Uint8Array.from(bytes), 2 ** 33).kind, 'corrupt')
@@ -291,10 +274,7 @@ test('a later gzip member or zstd frame may end exactly where the output buffer 
         const parts = [Buffer.alloc(0), Buffer.alloc(length, 'abc'), ...last]
         const bytes = Buffer.concat(parts.map((part) => compress(codec, part)))
         const whole = Buffer.concat(parts)
-        assert.deepEqual(decompress(codec, bytes, whole.length, 'lenient'), {
-          kind: 'ok',
-          bytes: whole,
-        })
+        assert.deepEqual(decompress(codec, bytes, whole.length, 'lenient'), { kind: 'ok', bytes: whole })
       }
     }
   }
@@ -306,10 +286,7 @@ test('on an unknown version of Node, concatenated streams give the same results 
   const outcomes = () =>
     (['gzip', 'zstd'] as const).map((codec) => {
       const bytes = Buffer.concat(parts.map((part) => compress(codec, part)))
-      const damaged = Array.from(bytes, (byte, at) => [
-        bytes.subarray(0, at),
-        bytes.with(at, byte ^ 0x10),
-      ])
+      const damaged = Array.from(bytes, (byte, at) => [bytes.subarray(0, at), bytes.with(at, byte ^ 0x10)])
       const results = [
         ...damaged.flat().map((input) => decompress(codec, input, MAX, 'lenient')),
         ...[0, 5, 9_005, whole.length - 1].map((max) => decompress(codec, bytes, max, 'lenient')),

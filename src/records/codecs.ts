@@ -107,12 +107,7 @@ export function compress(codec: Codec, bytes: Uint8Array, level?: number): Uint8
   }
 }
 
-function decompressed(
-  codec: Codec,
-  bytes: Uint8Array,
-  maxBytes: number,
-  strictness: Strictness,
-): Uint8Array {
+function decompressed(codec: Codec, bytes: Uint8Array, maxBytes: number, strictness: Strictness): Uint8Array {
   switch (codec) {
     case 'none':
       if (bytes.length > maxBytes) throw new CodecFault('too-large', `more than ${maxBytes} bytes`)
@@ -133,8 +128,7 @@ function decompressed(
 /** All members; Node stops without a word at bytes that start no further one. */
 function wholeGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   const { buffer, consumed } = inflated(gunzipSync(bytes, zlibOptions(bytes, maxBytes)))
-  if (consumed !== bytes.length)
-    throw corrupt('gzip: there are extra bytes after the end of the stream')
+  if (consumed !== bytes.length) throw corrupt('gzip: there are extra bytes after the end of the stream')
   return buffer
 }
 
@@ -147,8 +141,7 @@ function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
       const from = decoder.length
       at = decoder.decode(bytes, Math.min(gzipHeaderEnd(bytes, at), bytes.length))
       if (at + GZIP_TRAILER_BYTES > bytes.length) throw corrupt('gzip: the trailer is cut off')
-      const crc =
-        bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
+      const crc = bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)
       if (crc >>> 0 !== crc32(decoder.output(from))) throw corrupt('gzip: the checksum is wrong')
       decoder.reset()
     }
@@ -158,8 +151,7 @@ function leadingGzip(bytes: Uint8Array, maxBytes: number): Uint8Array {
   }
 }
 
-const isGzipMemberAt = (bytes: Uint8Array, at: number): boolean =>
-  bytes[at] === 0x1f && bytes[at + 1] === 0x8b
+const isGzipMemberAt = (bytes: Uint8Array, at: number): boolean => bytes[at] === 0x1f && bytes[at + 1] === 0x8b
 
 /** RFC 1952: ten bytes, then by their flags an extra field, a name, a comment and a checksum. */
 function gzipHeaderEnd(bytes: Uint8Array, from: number): number {
@@ -202,16 +194,9 @@ function inflated(result: unknown): DecodedStream {
   return { buffer: result.buffer, consumed: engine.bytesWritten }
 }
 
-function zlibOptions(
-  bytes: Uint8Array,
-  maxBytes: number,
-): { maxOutputLength: number; chunkSize: number; info: true } {
+function zlibOptions(bytes: Uint8Array, maxBytes: number): { maxOutputLength: number; chunkSize: number; info: true } {
   const guess = Math.min(bytes.length * 4, maxBytes, OUTPUT_CHUNK_BYTES_MAX)
-  return {
-    maxOutputLength: Math.max(maxBytes, 1),
-    chunkSize: Math.max(guess, OUTPUT_CHUNK_BYTES_MIN),
-    info: true,
-  }
+  return { maxOutputLength: Math.max(maxBytes, 1), chunkSize: Math.max(guess, OUTPUT_CHUNK_BYTES_MIN), info: true }
 }
 
 function faultOf(error: unknown, codec: Codec): Decompressed {

@@ -93,33 +93,25 @@ test('a wide timestamp is found in any record of a compressed batch', () => {
   const ordinary = foreignBatch({ records: [RECORD, RECORD] })
   const records = [RECORD, { ...RECORD, timestamp: -NANOSECONDS }]
   assert.equal(hasWideTimestamps(ordinary), false)
-  assert.equal(
-    hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])),
-    true,
-  )
+  assert.equal(hasWideTimestamps(Buffer.concat([ordinary, foreignBatch({ records, codec: 'lz4' })])), true)
 })
 
 test('the records of a batch with gaps get ascending offsets whatever their deltas, and keep them through compaction', () => {
   const deltas = fc.array(fc.integer({ min: -2, max: 9 }), { minLength: 1, maxLength: 5 })
-  const property = fc.property(
-    deltas,
-    fc.integer({ min: 4, max: 7 }),
-    fc.nat(7),
-    (given, lastOffsetDelta, removed) => {
-      const records = given.map((offsetDelta) => ({ ...RECORD, offsetDelta }))
-      const batch = foreignBatch({ records, lastOffsetDelta })
-      const offsetsOf = (bytes: Uint8Array): number[] => readBack(bytes).map(({ offset }) => offset)
-      const isAscending = (offsets: readonly number[]): boolean =>
-        offsets.every((offset, i) => offset > (offsets[i - 1] ?? -1) && offset <= lastOffsetDelta)
-      const offsets = offsetsOf(batch)
-      assert.ok(isAscending(offsets), offsets.join())
-      if (isAscending(given)) assert.deepEqual(offsets, given)
-      const left = filterBatch(batch, 0, ({ offset }) => offset !== removed).batch
-      assert.deepEqual(
-        left === undefined ? [] : offsetsOf(left),
-        offsets.filter((offset) => offset !== removed),
-      )
-    },
-  )
+  const property = fc.property(deltas, fc.integer({ min: 4, max: 7 }), fc.nat(7), (given, lastOffsetDelta, removed) => {
+    const records = given.map((offsetDelta) => ({ ...RECORD, offsetDelta }))
+    const batch = foreignBatch({ records, lastOffsetDelta })
+    const offsetsOf = (bytes: Uint8Array): number[] => readBack(bytes).map(({ offset }) => offset)
+    const isAscending = (offsets: readonly number[]): boolean =>
+      offsets.every((offset, i) => offset > (offsets[i - 1] ?? -1) && offset <= lastOffsetDelta)
+    const offsets = offsetsOf(batch)
+    assert.ok(isAscending(offsets), offsets.join())
+    if (isAscending(given)) assert.deepEqual(offsets, given)
+    const left = filterBatch(batch, 0, ({ offset }) => offset !== removed).batch
+    assert.deepEqual(
+      left === undefined ? [] : offsetsOf(left),
+      offsets.filter((offset) => offset !== removed),
+    )
+  })
   fc.assert(property, SEEDED)
 })

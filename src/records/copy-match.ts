@@ -18,13 +18,7 @@ export function copyMatch(out: Uint8Array, to: number, distance: number, length:
 }
 
 /** Copies `length` bytes from one buffer to another. The caller checked the bounds. */
-export function copyLiteral(
-  source: Uint8Array,
-  from: number,
-  out: Uint8Array,
-  to: number,
-  length: number,
-): void {
+export function copyLiteral(source: Uint8Array, from: number, out: Uint8Array, to: number, length: number): void {
   if (length >= BLOCK_COPY_BYTES_MIN) {
     out.set(source.subarray(from, from + length), to)
     return

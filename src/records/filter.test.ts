@@ -13,11 +13,7 @@ import { BadBatchError, recordsOf, type LogRecord } from './read.ts'
 import { setTimestamps } from './rewrite.ts'
 
 const key = fc.option(fc.uint8Array({ maxLength: 6 }), { nil: null })
-const record = fc.record({
-  key,
-  value: key,
-  timestampMs: fc.integer({ min: 0, max: 100_000 }),
-})
+const record = fc.record({ key, value: key, timestampMs: fc.integer({ min: 0, max: 100_000 }) })
 
 function batchOf(
   records: readonly { key: Uint8Array | null; value: Uint8Array | null; timestampMs: number }[],
@@ -129,10 +125,7 @@ test('a filler stands for its offsets and nothing else', () => {
   assert.deepEqual([header.leaderEpochAt(filler, 0), header.maxTimestampAt(filler, 0)], [4, -1])
   assert.equal(header.producerIdAt(filler, 0), -1)
   assert.throws(() => fillerBatch(asOffset(3), asOffset(2), asLeaderEpoch(4)), /a filler from 3/)
-  assert.throws(
-    () => fillerBatch(asOffset(0), asOffset(FILLER_OFFSETS_MAX), asLeaderEpoch(4)),
-    /a filler/,
-  )
+  assert.throws(() => fillerBatch(asOffset(0), asOffset(FILLER_OFFSETS_MAX), asLeaderEpoch(4)), /a filler/)
   assert.ok(!isFillerAt(batchOf([{ key: null, value: null, timestampMs: 1 }]), 0))
 })
 

@@ -57,10 +57,7 @@ export function filterBatch(
   let maxTimestampMs: number = header.NO_TIMESTAMP
   for (let from = cursor.at, delta = -1; cursor.next(); from = cursor.at, records++) {
     const timestampMs = appendTimeMs ?? recordTimestamp(cursor, baseTimestampMs, bytes, at)
-    const key =
-      cursor.keyBytes < 0
-        ? null
-        : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
+    const key = cursor.keyBytes < 0 ? null : cursor.bytes.subarray(cursor.keyAt, cursor.keyAt + cursor.keyBytes)
     delta = offsetDeltaOf(cursor, records, delta, bytes, at)
     const offset = asOffset(baseOffset + delta)
     const hasValue = cursor.valueBytes >= 0
@@ -76,8 +73,7 @@ export function filterBatch(
       `batch at offset ${baseOffset}: ${cursor.fault ?? `it has ${records} records, but declares another count`}`,
     )
   }
-  const horizonMs =
-    tombstones > 0 && deleteHorizonAt(bytes, at) === undefined ? deleteHorizonMs : undefined
+  const horizonMs = tombstones > 0 && deleteHorizonAt(bytes, at) === undefined ? deleteHorizonMs : undefined
   if (kept.length === records && horizonMs === undefined)
     return { batch: records === 0 ? undefined : whole, records, kept: records, tombstones }
   if (kept.length === 0) return { batch: undefined, records, kept: 0, tombstones }
@@ -103,11 +99,7 @@ function headOf(bytes: Uint8Array, at: number): Uint8Array {
 }
 
 /** Puts the delete horizon in the place of the header's base timestamp, and returns the records with deltas that are relative to it. */
-function rebased(
-  head: Uint8Array,
-  records: readonly Uint8Array[],
-  horizonMs: number,
-): Uint8Array[] {
+function rebased(head: Uint8Array, records: readonly Uint8Array[], horizonMs: number): Uint8Array[] {
   const moved = records.map((record) => {
     const cursor = new RecordCursor(record, 0, record.length, 'lenient')
     cursor.next()

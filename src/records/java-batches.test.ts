@@ -30,8 +30,7 @@ const RECORDS: readonly NewRecord[] = Array.from({ length: 40 }, (_, i) => ({
 const PRODUCER = { producerId: 4000, producerEpoch: 3, baseSequence: 17 }
 
 function plain(record: NewRecord): unknown {
-  const hex = (bytes: Uint8Array | null): string | null =>
-    bytes === null ? null : Buffer.from(bytes).toString('hex')
+  const hex = (bytes: Uint8Array | null): string | null => (bytes === null ? null : Buffer.from(bytes).toString('hex'))
   const headers = (record.headers ?? []).map(({ key, value }) => [hex(key), hex(value)])
   return { at: record.timestampMs, key: hex(record.key), value: hex(record.value), headers }
 }
@@ -61,9 +60,6 @@ for (const codec of CODECS) {
 
   test(`Java's ${codec} batch recompressed to none is ours`, () => {
     const transactional = codec === 'lz4'
-    assert.deepEqual(
-      recompressed(java(codec), 0, 'none'),
-      buildBatch(RECORDS, { producer: PRODUCER, transactional }),
-    )
+    assert.deepEqual(recompressed(java(codec), 0, 'none'), buildBatch(RECORDS, { producer: PRODUCER, transactional }))
   })
 }

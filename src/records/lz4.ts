@@ -36,11 +36,7 @@ interface Frame {
 }
 
 /** Throws CodecFault. Kafka's reader looks at neither the content size, the content checksum nor what follows the frame. */
-export function lz4Decompress(
-  bytes: Uint8Array,
-  maxBytes: number,
-  strictness: Strictness = 'strict',
-): Uint8Array {
+export function lz4Decompress(bytes: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
   const declared = readFrameHeader(bytes)
   const frame = strictness === 'strict' ? declared : { ...declared, contentBytes: undefined }
   if (frame.contentBytes !== undefined && frame.contentBytes > maxBytes) throw tooLarge(maxBytes)
@@ -135,9 +131,7 @@ function readFrameHeader(bytes: Uint8Array): Frame {
     blockBytesMax: 1 << (8 + 2 * sizeId),
     blockChecksums: (flags & BLOCK_CHECKSUMS) !== 0,
     contentChecksum: (flags & CONTENT_CHECKSUM) !== 0,
-    contentBytes: withSize
-      ? littleEndian32(bytes, 10) * 0x1_0000_0000 + littleEndian32(bytes, 6)
-      : undefined,
+    contentBytes: withSize ? littleEndian32(bytes, 10) * 0x1_0000_0000 + littleEndian32(bytes, 6) : undefined,
   }
 }
 
@@ -173,9 +167,7 @@ function decodeBlock(
 ): number {
   let to = start
   const overflow = (): Error =>
-    limit === maxBytes
-      ? tooLarge(maxBytes)
-      : corrupt('lz4: a block is larger than its frame allows')
+    limit === maxBytes ? tooLarge(maxBytes) : corrupt('lz4: a block is larger than its frame allows')
   while (at < end) {
     const token = source[at++]!
     let literals = token >>> 4
@@ -215,13 +207,7 @@ function decodeBlock(
 }
 
 /** Writes `source[from, to)` (at most 64 KiB) as one block at the start of `out`; returns its length. */
-function encodeBlock(
-  source: Uint8Array,
-  from: number,
-  to: number,
-  out: Uint8Array,
-  table: Int32Array,
-): number {
+function encodeBlock(source: Uint8Array, from: number, to: number, out: Uint8Array, table: Int32Array): number {
   const matchStartEnd = to - MATCH_SAFE_DISTANCE
   const matchEnd = to - LAST_LITERALS
   let at = 0
@@ -276,9 +262,7 @@ function emitLength(out: Uint8Array, at: number, rest: number): number {
 /** Unsigned. Throws CodecFault beyond the end. */
 function littleEndian32(bytes: Uint8Array, at: number): number {
   if (at + 4 > bytes.length) throw corrupt('lz4: the frame is cut off')
-  return (
-    (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
-  )
+  return (bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24)) >>> 0
 }
 
 function putLittleEndian32(bytes: Uint8Array, at: number, value: number): void {

@@ -3,12 +3,7 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import * as header from './batch-header.ts'
-import {
-  codecOf,
-  decompressAsKafka,
-  TAKEN_UNCOMPRESSED_BYTES_MAX,
-  UNCOMPRESSED_BYTES_MAX,
-} from './codecs.ts'
+import { codecOf, decompressAsKafka, TAKEN_UNCOMPRESSED_BYTES_MAX, UNCOMPRESSED_BYTES_MAX } from './codecs.ts'
 import { RecordCursor, type RecordHeader } from './record-cursor.ts'
 import { appendTimeAt, exactTimestamp, recordTimestamp } from './timestamps.ts'
 
@@ -75,17 +70,13 @@ function* readRecords(
   const cursor = payloadCursor(bytes, at, maxBytes)
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(header.nextOffsetAt(bytes, at))) {
     const exact = header.bigInt64At(bytes, at + header.BASE_OFFSET_AT)
-    throw new BadBatchError(
-      `the batch at offset ${exact} lies beyond offset 2^53, the limit of Chronik`,
-    )
+    throw new BadBatchError(`the batch at offset ${exact} lies beyond offset 2^53, the limit of Chronik`)
   }
   let count = 0
   for (let parts = 0, delta = -1; cursor.next(); count++) {
     parts += 1 + cursor.headerCount
     if (parts > partsMax) {
-      throw new TooManyPartsError(
-        `the batch at offset ${baseOffset} has more than ${partsMax} records and headers`,
-      )
+      throw new TooManyPartsError(`the batch at offset ${baseOffset} has more than ${partsMax} records and headers`)
     }
     delta = offsetDeltaOf(cursor, count, delta, bytes, at)
     const record = {
@@ -103,9 +94,7 @@ function* readRecords(
   }
   const declared = header.recordCountAt(bytes, at)
   if (count !== declared) {
-    throw new BadBatchError(
-      `the batch at offset ${baseOffset} has ${count} records, but declares ${declared}`,
-    )
+    throw new BadBatchError(`the batch at offset ${baseOffset} has ${count} records, but declares ${declared}`)
   }
 }
 
@@ -126,12 +115,7 @@ export function offsetDeltaOf(
   return Math.min(Math.max(cursor.offsetDelta, previous + 1), highest)
 }
 
-function withExactTimestamp(
-  record: LogRecord,
-  cursor: RecordCursor,
-  bytes: Uint8Array,
-  at: number,
-): LogRecord {
+function withExactTimestamp(record: LogRecord, cursor: RecordCursor, bytes: Uint8Array, at: number): LogRecord {
   const exact = header.isLogAppendTimeAt(bytes, at)
     ? header.bigInt64At(bytes, at + header.MAX_TIMESTAMP_AT)
     : exactTimestamp(cursor, bytes, at)
@@ -153,9 +137,7 @@ export function payloadCursor(bytes: Uint8Array, at: number, maxBytes: number): 
   }
   const codec = codecOf(header.codecIdAt(bytes, at))
   if (codec === undefined)
-    throw new BadBatchError(
-      `the batch has the unknown compression codec ${header.codecIdAt(bytes, at)}`,
-    )
+    throw new BadBatchError(`the batch has the unknown compression codec ${header.codecIdAt(bytes, at)}`)
   const from = at + header.BATCH_HEADER_BYTES
   if (codec === 'none') return new RecordCursor(bytes, from, at + length, 'lenient')
   const payload = decompressAsKafka(codec, bytes.subarray(from, at + length), maxBytes)

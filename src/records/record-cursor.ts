@@ -100,8 +100,7 @@ export class RecordCursor {
   #nextOfAny(): boolean {
     this.#recordEnd = this.#end
     const length = this.#varint()
-    if (length < 0 || length > this.#end - this.at)
-      return this.#fail(`a record of ${length} bytes is out of bounds`)
+    if (length < 0 || length > this.#end - this.at) return this.#fail(`a record of ${length} bytes is out of bounds`)
     this.#recordEnd = this.at + length
     // The attributes byte: unused, and ignored as Kafka does.
     this.at++
@@ -109,12 +108,10 @@ export class RecordCursor {
     this.offsetDelta = this.#varint()
     this.keyBytes = this.#varint()
     this.keyAt = this.at
-    if (!this.#skip(this.keyBytes))
-      return this.#fail(`a key of ${this.keyBytes} bytes is out of bounds`)
+    if (!this.#skip(this.keyBytes)) return this.#fail(`a key of ${this.keyBytes} bytes is out of bounds`)
     this.valueBytes = this.#varint()
     this.valueAt = this.at
-    if (!this.#skip(this.valueBytes))
-      return this.#fail(`a value of ${this.valueBytes} bytes is out of bounds`)
+    if (!this.#skip(this.valueBytes)) return this.#fail(`a value of ${this.valueBytes} bytes is out of bounds`)
     this.headerCount = this.#varint()
     this.headersAt = this.at
     if (this.headerCount !== 0 && !this.#skipHeaders()) return false
@@ -160,11 +157,9 @@ export class RecordCursor {
       return this.#fail(`a count of ${count} headers is out of bounds`)
     for (let i = 0; i < count; i++) {
       const keyBytes = this.#varint()
-      if (keyBytes < 0 || !this.#skip(keyBytes))
-        return this.#fail(`a header key of ${keyBytes} bytes is out of bounds`)
+      if (keyBytes < 0 || !this.#skip(keyBytes)) return this.#fail(`a header key of ${keyBytes} bytes is out of bounds`)
       const valueBytes = this.#varint()
-      if (!this.#skip(valueBytes))
-        return this.#fail(`a header value of ${valueBytes} bytes is out of bounds`)
+      if (!this.#skip(valueBytes)) return this.#fail(`a header value of ${valueBytes} bytes is out of bounds`)
     }
     return true
   }
@@ -191,8 +186,7 @@ export class RecordCursor {
     for (let shift = 7; ; shift += 7) {
       if (at >= this.#recordEnd) return this.#faultValue('a record is cut off')
       byte = bytes[at++]!
-      if (shift === 28 && byte > (this.#isLenient ? 0x7f : 0x0f))
-        return this.#faultValue('a varint exceeds 32 bits')
+      if (shift === 28 && byte > (this.#isLenient ? 0x7f : 0x0f)) return this.#faultValue('a varint exceeds 32 bits')
       zigzag |= (byte & 0x7f) << shift
       if (byte < 0x80) break
     }

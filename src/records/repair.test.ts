@@ -57,9 +57,7 @@ test('what Kafka accepts is stored as a well-formed batch with the same records'
     padding: join(PLAIN, [0, 0, 0]),
     'delete horizon': withHead((head) => head.writeInt16BE(0x40, header.ATTRIBUTES_AT)),
     'LogAppendTime bit': withHead((head) => head.writeInt16BE(0x08, header.ATTRIBUTES_AT)),
-    'maximum timestamp': withHead((head) =>
-      head.writeInt32BE(2 ** 31 - 1, header.MAX_TIMESTAMP_AT),
-    ),
+    'maximum timestamp': withHead((head) => head.writeInt32BE(2 ** 31 - 1, header.MAX_TIMESTAMP_AT)),
     'producer id -2': withHead((head) => head.writeBigInt64BE(-2n, header.PRODUCER_ID_AT)),
     'producer without an epoch': withHead((head) => {
       head.writeBigInt64BE(0n, header.PRODUCER_ID_AT)
@@ -88,11 +86,7 @@ test('offset deltas are renumbered and any negative length is a null, in every c
     const sent = batchOf(codec, compress(codec, join(record(1), record(2), record(3))))
     const { records, valid } = validatedOrRepaired(sent, RULES)
     assert.equal(valid.kind === 'valid' && valid.codec, codec)
-    const read = [...recordsOf(records, 0)].map(({ offset, key, value }) => [
-      offset,
-      key,
-      value?.[0],
-    ])
+    const read = [...recordsOf(records, 0)].map(({ offset, key, value }) => [offset, key, value?.[0]])
     assert.deepEqual(
       read,
       [0, 1, 2].map((i) => [i, null, i + 1]),

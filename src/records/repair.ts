@@ -7,12 +7,7 @@ import * as header from './batch-header.ts'
 import { sealBatch } from './build.ts'
 import { codecOf, compress, decompress } from './codecs.ts'
 import { RecordCursor } from './record-cursor.ts'
-import {
-  type InvalidBatch,
-  validateProduced,
-  type ValidationRules,
-  type ValidBatch,
-} from './validate.ts'
+import { type InvalidBatch, validateProduced, type ValidationRules, type ValidBatch } from './validate.ts'
 import { endOfVarint, putVarint, varintBytes } from './varint.ts'
 
 /** A record grows by at most this: four bytes for its offset delta, and one for its length. */
@@ -51,17 +46,14 @@ function repairedBatch(sent: Uint8Array, rules: ValidationRules): Uint8Array | u
 function repairedHead(batch: Uint8Array, { timestampType }: ValidationRules): Uint8Array {
   const head = Uint8Array.from(batch.subarray(0, header.BATCH_HEADER_BYTES))
   // Bits that a broker sets, as in a batch that was copied from another log. A LogAppendTime topic refuses the second, as in Kafka.
-  const cleared =
-    header.DELETE_HORIZON_BIT | (timestampType === 'CreateTime' ? header.TIMESTAMP_TYPE_BIT : 0)
+  const cleared = header.DELETE_HORIZON_BIT | (timestampType === 'CreateTime' ? header.TIMESTAMP_TYPE_BIT : 0)
   header.putInt16(head, header.ATTRIBUTES_AT, header.attributesAt(head, 0) & ~cleared)
   // The append computes the true maximum.
   if (!Number.isSafeInteger(header.int64At(head, header.MAX_TIMESTAMP_AT))) {
     header.putInt64(head, header.MAX_TIMESTAMP_AT, header.NO_TIMESTAMP)
   }
   const producerId = header.producerIdAt(head, 0)
-  const hasNoEpoch =
-    header.producerEpochAt(head, 0) === header.NO_PRODUCER_EPOCH &&
-    header.baseSequenceAt(head, 0) >= 0
+  const hasNoEpoch = header.producerEpochAt(head, 0) === header.NO_PRODUCER_EPOCH && header.baseSequenceAt(head, 0) >= 0
   if (producerId < header.NO_PRODUCER_ID || (producerId >= 0 && hasNoEpoch)) {
     header.putInt64(head, header.PRODUCER_ID_AT, header.NO_PRODUCER_ID)
   }

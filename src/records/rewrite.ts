@@ -16,16 +16,11 @@ import { type Codec, codecId, compress } from './codecs.ts'
 export function setTimestamps(
   bytes: Uint8Array,
   at: number,
-  timestamps: {
-    readonly type: 'CreateTime' | 'LogAppendTime'
-    readonly maxTimestampMs: number
-  },
+  timestamps: { readonly type: 'CreateTime' | 'LogAppendTime'; readonly maxTimestampMs: number },
 ): void {
   const appendTime = timestamps.type === 'LogAppendTime'
   const attributes = header.attributesAt(bytes, at)
-  const wanted = appendTime
-    ? attributes | header.TIMESTAMP_TYPE_BIT
-    : attributes & ~header.TIMESTAMP_TYPE_BIT
+  const wanted = appendTime ? attributes | header.TIMESTAMP_TYPE_BIT : attributes & ~header.TIMESTAMP_TYPE_BIT
   const maxTimestampMs = header.int64At(bytes, at + header.MAX_TIMESTAMP_AT)
   if (wanted === attributes && maxTimestampMs === timestamps.maxTimestampMs) return
   header.putInt16(bytes, at + header.ATTRIBUTES_AT, wanted)

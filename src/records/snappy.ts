@@ -16,11 +16,7 @@ const EXPANSION_MAX = 22
 const HASH_BITS = 13
 
 /** Decompresses either form. Throws CodecFault. */
-export function snappyDecompress(
-  sent: Uint8Array,
-  maxBytes: number,
-  strictness: Strictness = 'strict',
-): Uint8Array {
+export function snappyDecompress(sent: Uint8Array, maxBytes: number, strictness: Strictness = 'strict'): Uint8Array {
   const bytes = strictness === 'lenient' && isXerial(sent) ? asOneStream(sent) : sent
   if (!isXerial(bytes)) {
     const raw = rawHeader(bytes, 0, bytes.length)
@@ -87,13 +83,10 @@ function isXerial(bytes: Uint8Array, at = 0): boolean {
 function xerialLength(bytes: Uint8Array, maxBytes: number): number {
   let total = 0
   for (let at = XERIAL_HEADER_BYTES; at < bytes.length;) {
-    if (at + 4 > bytes.length)
-      throw corrupt('snappy: the data ends in the middle of a chunk length')
+    if (at + 4 > bytes.length) throw corrupt('snappy: the data ends in the middle of a chunk length')
     const length = int32At(bytes, at)
     if (length <= 0 || length > bytes.length - at - 4) {
-      throw corrupt(
-        `snappy: a chunk declares ${length} bytes, but ${bytes.length - at - 4} are left`,
-      )
+      throw corrupt(`snappy: a chunk declares ${length} bytes, but ${bytes.length - at - 4} are left`)
     }
     total += rawHeader(bytes, at + 4, at + 4 + length).length
     if (total > maxBytes) throw tooLarge(maxBytes)
@@ -107,8 +100,7 @@ function rawHeader(bytes: Uint8Array, from: number, to: number): { length: numbe
   let length = 0
   let at = from
   for (let scale = 1; ; scale *= 128) {
-    if (at >= to || at - from >= 5)
-      throw corrupt('snappy: the uncompressed length is not a valid varint')
+    if (at >= to || at - from >= 5) throw corrupt('snappy: the uncompressed length is not a valid varint')
     const byte = bytes[at++]!
     length += (byte & 0x7f) * scale
     if (byte < 0x80) break
@@ -120,14 +112,7 @@ function rawHeader(bytes: Uint8Array, from: number, to: number): { length: numbe
 }
 
 /** Decodes the elements in `source[at, end)` into exactly `out[start, limit)`. */
-function decodeRaw(
-  source: Uint8Array,
-  at: number,
-  end: number,
-  out: Uint8Array,
-  start: number,
-  limit: number,
-): void {
+function decodeRaw(source: Uint8Array, at: number, end: number, out: Uint8Array, start: number, limit: number): void {
   let to = start
   while (at < end) {
     const tag = source[at++]!
@@ -136,8 +121,7 @@ function decodeRaw(
       let length = (tag >>> 2) + 1
       if (length > 60) {
         const extra = length - 60
-        if (at + extra > end)
-          throw corrupt('snappy: the data ends in the middle of a literal length')
+        if (at + extra > end) throw corrupt('snappy: the data ends in the middle of a literal length')
         length = 1
         for (let i = 0, scale = 1; i < extra; i++, scale *= 256) length += source[at++]! * scale
       }
@@ -202,13 +186,7 @@ function encodeRaw(
   return literalFrom < to ? emitLiteral(source, literalFrom, to, out, at) : at
 }
 
-function emitLiteral(
-  source: Uint8Array,
-  from: number,
-  to: number,
-  out: Uint8Array,
-  at: number,
-): number {
+function emitLiteral(source: Uint8Array, from: number, to: number, out: Uint8Array, at: number): number {
   const length = to - from
   const less = length - 1
   if (less < 60) {

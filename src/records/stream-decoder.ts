@@ -44,11 +44,9 @@ const NODE_MAJORS_WITH_KNOWN_HANDLE: readonly number[] = [24, 26]
 
 function engineOf(stream: Stream): Engine | undefined {
   // oxlint-disable-next-line no-restricted-globals -- the version decides only how fast the same bytes are decoded
-  if (!NODE_MAJORS_WITH_KNOWN_HANDLE.includes(Number.parseInt(process.versions.node)))
-    return undefined
+  if (!NODE_MAJORS_WITH_KNOWN_HANDLE.includes(Number.parseInt(process.versions.node))) return undefined
   const { _handle: handle, _writeState: state } = stream as unknown as Partial<Engine>
-  const isKnown =
-    typeof handle?.writeSync === 'function' && state instanceof Uint32Array && state.length === 2
+  const isKnown = typeof handle?.writeSync === 'function' && state instanceof Uint32Array && state.length === 2
   return isKnown ? { _handle: handle, _writeState: state } : undefined
 }
 

@@ -1,13 +1,7 @@
 // Record timestamps may be any int64, and consumers get them back exactly. Chronik itself (time index, retention, ListOffsets, the
 // maximum in a batch's header) sees one beyond ±2^53 as the nearest safe integer.
 
-import {
-  BASE_TIMESTAMP_AT,
-  bigInt64At,
-  int64At,
-  isLogAppendTimeAt,
-  MAX_TIMESTAMP_AT,
-} from './batch-header.ts'
+import { BASE_TIMESTAMP_AT, bigInt64At, int64At, isLogAppendTimeAt, MAX_TIMESTAMP_AT } from './batch-header.ts'
 import type { RecordCursor } from './record-cursor.ts'
 
 /** The sum of two numbers below this is exact. */
@@ -22,8 +16,7 @@ export function isWide(baseMs: number, deltaMs: number): boolean {
   return !(isSafeInteger(baseMs) && isSafeInteger(deltaMs) && isSafeInteger(baseMs + deltaMs))
 }
 
-const nearestSafe = (ms: number): number =>
-  Math.max(Number.MIN_SAFE_INTEGER, Math.min(ms, Number.MAX_SAFE_INTEGER))
+const nearestSafe = (ms: number): number => Math.max(Number.MIN_SAFE_INTEGER, Math.min(ms, Number.MAX_SAFE_INTEGER))
 
 /** The timestamp of every record of a LogAppendTime batch; undefined for a CreateTime batch. */
 export function appendTimeAt(bytes: Uint8Array, at: number): number | undefined {
@@ -32,12 +25,7 @@ export function appendTimeAt(bytes: Uint8Array, at: number): number | undefined 
 }
 
 /** Of the cursor's record, in the batch at `at` whose base timestamp is `baseMs` as `baseTimestampAt` gives it. */
-export function recordTimestamp(
-  cursor: RecordCursor,
-  baseMs: number,
-  bytes: Uint8Array,
-  at: number,
-): number {
+export function recordTimestamp(cursor: RecordCursor, baseMs: number, bytes: Uint8Array, at: number): number {
   const delta = cursor.timestampDelta
   if (isNarrow(baseMs) && isNarrow(delta)) return baseMs + delta
   return nearestSafe(Number(exactTimestamp(cursor, bytes, at)))

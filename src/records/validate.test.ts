@@ -11,12 +11,7 @@ import { recordsOf } from './read.ts'
 import { setProducer, setTimestamps } from './rewrite.ts'
 import { recompressed } from './testing/recompressed.ts'
 import { putVarint, putVarlong } from './varint.ts'
-import {
-  validateProduced,
-  VALIDATION_ERRORS,
-  type ValidationError,
-  type ValidationRules,
-} from './validate.ts'
+import { validateProduced, VALIDATION_ERRORS, type ValidationError, type ValidationRules } from './validate.ts'
 
 const NOW_MS = 1_700_000_000_000
 const RULES: ValidationRules = {
@@ -46,12 +41,7 @@ function records(count: number): NewRecord[] {
   }))
 }
 
-function expectInvalid(
-  bytes: Uint8Array,
-  error: ValidationError,
-  match: RegExp,
-  rules = RULES,
-): void {
+function expectInvalid(bytes: Uint8Array, error: ValidationError, match: RegExp, rules = RULES): void {
   const result = validateProduced(bytes, rules)
   assert(result.kind === 'invalid', `valid, but expected ${error} ${match}`)
   assert.equal(result.error, error, result.message)
@@ -68,11 +58,7 @@ function changed(bytes: Uint8Array, change: (copy: Uint8Array) => void): Uint8Ar
 }
 
 /** A batch of one record whose body is given; `count` as declared. */
-function handmade(
-  payload: readonly number[],
-  count = 1,
-  codec: BatchOptions['codec'] = 'none',
-): Uint8Array {
+function handmade(payload: readonly number[], count = 1, codec: BatchOptions['codec'] = 'none'): Uint8Array {
   const head = buildBatch(records(count), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
   return sealBatch(head, compress(codec, Uint8Array.from(payload)))
 }
@@ -80,10 +66,7 @@ function handmade(
 test('a batch of every codec is valid, is not touched, and its records come back', () => {
   for (const codec of CODECS) {
     const sent = records(50)
-    const batch = buildBatch(sent, {
-      codec,
-      producer: { producerId: 7, producerEpoch: 0, baseSequence: 5 },
-    })
+    const batch = buildBatch(sent, { codec, producer: { producerId: 7, producerEpoch: 0, baseSequence: 5 } })
     const before = batch.slice()
     const result = validateProduced(batch, RULES)
     assert(result.kind === 'valid', JSON.stringify(result))
@@ -98,9 +81,7 @@ test('a batch of every codec is valid, is not touched, and its records come back
       sent.map((_, i) => i),
     )
     assert.deepEqual(
-      read.map(({ key, value, timestampMs, headers }) =>
-        plain({ key, value, timestampMs, headers }),
-      ),
+      read.map(({ key, value, timestampMs, headers }) => plain({ key, value, timestampMs, headers })),
       sent.map(plain),
     )
   }
@@ -126,17 +107,13 @@ test('any records round-trip through builder, validation and reader', () => {
   })
   const rules = { ...RULES, timestampAfterMaxMs: Infinity }
   fc.assert(
-    fc.property(
-      fc.array(record, { minLength: 1, maxLength: 20 }),
-      fc.constantFrom(...CODECS),
-      (sent, codec) => {
-        const batch = buildBatch(sent, { codec })
-        const result = validateProduced(batch, rules)
-        assert(result.kind === 'valid', JSON.stringify(result))
-        assert.equal(result.maxTimestampMs, Math.max(...sent.map((r) => r.timestampMs)))
-        assert.deepEqual([...recordsOf(batch, 0)].map(plain), sent.map(plain))
-      },
-    ),
+    fc.property(fc.array(record, { minLength: 1, maxLength: 20 }), fc.constantFrom(...CODECS), (sent, codec) => {
+      const batch = buildBatch(sent, { codec })
+      const result = validateProduced(batch, rules)
+      assert(result.kind === 'valid', JSON.stringify(result))
+      assert.equal(result.maxTimestampMs, Math.max(...sent.map((r) => r.timestampMs)))
+      assert.deepEqual([...recordsOf(batch, 0)].map(plain), sent.map(plain))
+    }),
   )
 })
 
@@ -160,10 +137,7 @@ test('what is not exactly one whole v2 batch is refused', () => {
     'CORRUPT_MESSAGE',
     /magic byte 3/,
   )
-  expectInvalid(batch, 'MESSAGE_TOO_LARGE', /max\.message\.bytes/, {
-    ...RULES,
-    batchBytesMax: batch.length - 1,
-  })
+  expectInvalid(batch, 'MESSAGE_TOO_LARGE', /max\.message\.bytes/, { ...RULES, batchBytesMax: batch.length - 1 })
 })
 
 test('every flipped bit is found, but for those that the log stamps', () => {
@@ -178,13 +152,9 @@ test('every flipped bit is found, but for those that the log stamps', () => {
 })
 
 test('header fields that a client may not send so are refused', () => {
-  const batch = buildBatch(records(3), {
-    producer: { producerId: 7, producerEpoch: 1, baseSequence: 0 },
-  })
-  const with32 = (at: number, value: number): Uint8Array =>
-    changed(batch, (b) => header.putInt32(b, at, value))
-  const withBits = (bits: number): Uint8Array =>
-    changed(batch, (b) => header.putInt16(b, header.ATTRIBUTES_AT, bits))
+  const batch = buildBatch(records(3), { producer: { producerId: 7, producerEpoch: 1, baseSequence: 0 } })
+  const with32 = (at: number, value: number): Uint8Array => changed(batch, (b) => header.putInt32(b, at, value))
+  const withBits = (bits: number): Uint8Array => changed(batch, (b) => header.putInt16(b, header.ATTRIBUTES_AT, bits))
   expectInvalid(
     changed(batch, (b) => header.putInt64(b, 0, 5)),
     'INVALID_RECORD',
@@ -192,16 +162,8 @@ test('header fields that a client may not send so are refused', () => {
   )
   expectInvalid(with32(header.RECORD_COUNT_AT, 0), 'INVALID_RECORD', /record count .* is 0/)
   expectInvalid(with32(header.RECORD_COUNT_AT, -1), 'INVALID_RECORD', /record count .* is -1/)
-  expectInvalid(
-    with32(header.LAST_OFFSET_DELTA_AT, 3),
-    'INVALID_RECORD',
-    /last offset delta of the batch is 3/,
-  )
-  expectInvalid(
-    with32(header.BASE_SEQUENCE_AT, -1),
-    'INVALID_RECORD',
-    /base sequence is negative \(-1\)/,
-  )
+  expectInvalid(with32(header.LAST_OFFSET_DELTA_AT, 3), 'INVALID_RECORD', /last offset delta of the batch is 3/)
+  expectInvalid(with32(header.BASE_SEQUENCE_AT, -1), 'INVALID_RECORD', /base sequence is negative \(-1\)/)
   expectInvalid(
     changed(batch, (b) => header.putInt16(b, header.PRODUCER_EPOCH_AT, -1)),
     'INVALID_RECORD',
@@ -218,8 +180,7 @@ test('header fields that a client may not send so are refused', () => {
   expectInvalid(withBits(header.CONTROL_BIT), 'INVALID_RECORD', /control/)
   expectInvalid(withBits(header.DELETE_HORIZON_BIT), 'INVALID_RECORD', /delete horizon/)
   expectInvalid(withBits(header.TIMESTAMP_TYPE_BIT), 'INVALID_TIMESTAMP', /LogAppendTime/)
-  for (const codec of [5, 6, 7])
-    expectInvalid(withBits(codec), 'UNSUPPORTED_COMPRESSION_TYPE', /codec/)
+  for (const codec of [5, 6, 7]) expectInvalid(withBits(codec), 'UNSUPPORTED_COMPRESSION_TYPE', /codec/)
   expectInvalid(buildBatch(records(1), { transactional: true }), 'INVALID_RECORD', /transactional/)
   const zstd = buildBatch(records(1), { codec: 'zstd' })
   expectInvalid(zstd, 'UNSUPPORTED_COMPRESSION_TYPE', /version 7/, { ...RULES, zstdAllowed: false })
@@ -237,16 +198,9 @@ test('counts and offset deltas must be exact, compressed or not', () => {
     expectInvalid(declare(5), 'INVALID_RECORD', /4 records, but declares 5/)
     //                     length attributes time offset key value headers
     const record = (offset: number): number[] => [12, 0, 0, offset * 2, 1, 1, 0]
-    expectInvalid(
-      handmade([...record(0), ...record(2)], 2, codec),
-      'INVALID_RECORD',
-      /record 1 has the offset delta 2/,
-    )
+    expectInvalid(handmade([...record(0), ...record(2)], 2, codec), 'INVALID_RECORD', /record 1 has the offset delta 2/)
     expectInvalid(handmade([...record(1)], 1, codec), 'INVALID_RECORD', /offset delta 1/)
-    assert.equal(
-      validateProduced(handmade([...record(0), ...record(1)], 2, codec), RULES).kind,
-      'valid',
-    )
+    assert.equal(validateProduced(handmade([...record(0), ...record(1)], 2, codec), RULES).kind, 'valid')
   }
 })
 
@@ -268,11 +222,7 @@ test('every malformed record is refused', () => {
     ['header value beyond the record', [16, 0, 0, 0, 1, 1, 2, 0, 8], /a header value of 4 bytes/],
     ['varint of six bytes', [22, 0, 0, 0x80, 0x80, 0x80, 0x80, 0x80, 0, 1, 1, 0], /32 bits/],
     ['varint above 32 bits', [20, 0, 0, 0xfe, 0xff, 0xff, 0xff, 0x1f, 1, 1, 0], /32 bits/],
-    [
-      'varlong of eleven bytes',
-      [32, 0, ...Array.from({ length: 10 }, () => 0x80), 0, 0, 1, 1, 0],
-      /64 bits/,
-    ],
+    ['varlong of eleven bytes', [32, 0, ...Array.from({ length: 10 }, () => 0x80), 0, 0, 1, 1, 0], /64 bits/],
   ]
   const readByKafka = ['key length -2', 'value length -2', 'varint above 32 bits']
   for (const [name, payload, match] of cases) {
@@ -301,15 +251,10 @@ test('a truncated payload is refused at every byte', () => {
 
 test('hostile payloads under a right CRC never throw', () => {
   fc.assert(
-    fc.property(
-      fc.uint8Array({ maxLength: 80 }),
-      fc.constantFrom(...CODECS),
-      fc.boolean(),
-      (payload, codec, raw) => {
-        const head = buildBatch(records(2), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
-        validateProduced(sealBatch(head, raw ? payload : compress(codec, payload)), RULES)
-      },
-    ),
+    fc.property(fc.uint8Array({ maxLength: 80 }), fc.constantFrom(...CODECS), fc.boolean(), (payload, codec, raw) => {
+      const head = buildBatch(records(2), { codec }).subarray(0, header.BATCH_HEADER_BYTES)
+      validateProduced(sealBatch(head, raw ? payload : compress(codec, payload)), RULES)
+    }),
     { numRuns: 2000 },
   )
 })
@@ -317,16 +262,11 @@ test('hostile payloads under a right CRC never throw', () => {
 test('a payload that decompresses to more than allowed is too large', () => {
   const bomb = [{ key: null, value: new Uint8Array(1 << 20), timestampMs: NOW_MS }]
   for (const codec of CODECS.filter((each) => each !== 'none')) {
-    expectInvalid(
-      buildBatch(bomb, { codec }),
-      'MESSAGE_TOO_LARGE',
-      /decompresses to more than \d+ bytes/,
-      {
-        ...RULES,
-        batchBytesMax: 1 << 24,
-        uncompressedBytesMax: 1 << 20,
-      },
-    )
+    expectInvalid(buildBatch(bomb, { codec }), 'MESSAGE_TOO_LARGE', /decompresses to more than \d+ bytes/, {
+      ...RULES,
+      batchBytesMax: 1 << 24,
+      uncompressedBytesMax: 1 << 20,
+    })
   }
 })
 
@@ -335,10 +275,7 @@ test('timestamps out of range and missing keys name the records', () => {
   const rules = { ...RULES, timestampBeforeMaxMs: 1000, timestampAfterMaxMs: 500 }
   const edges = buildBatch([at(NOW_MS - 1000), at(NOW_MS + 500), at(-1)])
   assert.equal(validateProduced(edges, rules).kind, 'valid')
-  const result = validateProduced(
-    buildBatch([at(NOW_MS), at(NOW_MS - 1001), at(NOW_MS), at(NOW_MS + 501)]),
-    rules,
-  )
+  const result = validateProduced(buildBatch([at(NOW_MS), at(NOW_MS - 1001), at(NOW_MS), at(NOW_MS + 501)]), rules)
   assert(result.kind === 'invalid')
   assert.equal(result.error, 'INVALID_TIMESTAMP')
   assert.deepEqual(
@@ -358,9 +295,7 @@ test('timestamps out of range and missing keys name the records', () => {
 })
 
 test('a wrong maximum timestamp is reported, and put right with a new CRC', () => {
-  const batch = changed(buildBatch(records(5)), (b) =>
-    header.putInt64(b, header.MAX_TIMESTAMP_AT, 5),
-  )
+  const batch = changed(buildBatch(records(5)), (b) => header.putInt64(b, header.MAX_TIMESTAMP_AT, 5))
   const result = validateProduced(batch, RULES)
   assert(result.kind === 'valid')
   assert.equal(result.maxTimestampRight, false)
@@ -378,9 +313,7 @@ test('LogAppendTime stamps type and maximum, and readers see it on every record'
   const middle = batch.subarray(sent.length, sent.length * 2)
   assert.equal(header.crcAt(middle, 0), crc32c(middle.subarray(header.ATTRIBUTES_AT)))
   assert.ok(header.isLogAppendTimeAt(middle, 0))
-  assert.ok(
-    [...recordsOf(batch, sent.length)].every((record) => record.timestampMs === NOW_MS + 99),
-  )
+  assert.ok([...recordsOf(batch, sent.length)].every((record) => record.timestampMs === NOW_MS + 99))
   const once = batch.slice()
   setTimestamps(batch, sent.length, { type: 'LogAppendTime', maxTimestampMs: NOW_MS + 99 })
   assert.deepEqual(batch, once)
@@ -391,11 +324,7 @@ test('recompression keeps everything but codec, length and CRC', () => {
   for (const from of CODECS) {
     for (const to of CODECS) {
       const batch = recompressed(buildBatch(records(20), { ...options, codec: from }), 0, to)
-      assert.deepEqual(
-        batch,
-        buildBatch(records(20), { ...options, codec: to }),
-        `${from} to ${to}`,
-      )
+      assert.deepEqual(batch, buildBatch(records(20), { ...options, codec: to }), `${from} to ${to}`)
     }
   }
 })
@@ -416,18 +345,7 @@ test('varints and varlongs are exact up to the edges', () => {
       for (let i = end - 1; i >= 0; i--) zigzag = (zigzag << 7n) | BigInt(bytes[i]! & 0x7f)
       assert.equal((zigzag >> 1n) ^ -(zigzag & 1n), BigInt(value))
     }),
-    {
-      examples: [
-        [0],
-        [-1],
-        [63],
-        [64],
-        [-64],
-        [-65],
-        [Number.MAX_SAFE_INTEGER],
-        [Number.MIN_SAFE_INTEGER],
-      ],
-    },
+    { examples: [[0], [-1], [63], [64], [-64], [-65], [Number.MAX_SAFE_INTEGER], [Number.MIN_SAFE_INTEGER]] },
   )
   fc.assert(
     fc.property(fc.integer(), (value) => {

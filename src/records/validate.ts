@@ -72,10 +72,7 @@ export interface RecordError {
 export const RECORD_ERRORS_MAX = 100
 
 /** `bytes` is all that was sent for the partition. */
-export function validateProduced(
-  bytes: Uint8Array,
-  rules: ValidationRules,
-): ValidBatch | InvalidBatch {
+export function validateProduced(bytes: Uint8Array, rules: ValidationRules): ValidBatch | InvalidBatch {
   return checkFrame(bytes, rules) ?? checkHeader(bytes, rules) ?? checkRecords(bytes, rules)
 }
 
@@ -85,25 +82,15 @@ function checkFrame(bytes: Uint8Array, rules: ValidationRules): InvalidBatch | u
   if (bytes.length <= header.MAGIC_AT) return invalid('CORRUPT_MESSAGE', 'the batch is cut off')
   const magic = header.magicAt(bytes, 0)
   if (magic === 0 || magic === 1) {
-    return invalid(
-      'INVALID_RECORD',
-      `message format v${magic} is not accepted; send record batches of format v2`,
-    )
+    return invalid('INVALID_RECORD', `message format v${magic} is not accepted; send record batches of format v2`)
   }
-  if (magic !== header.MAGIC_V2)
-    return invalid('CORRUPT_MESSAGE', `the batch has the unknown magic byte ${magic}`)
+  if (magic !== header.MAGIC_V2) return invalid('CORRUPT_MESSAGE', `the batch has the unknown magic byte ${magic}`)
   const length = header.batchBytesAt(bytes, 0)
   if (length < header.BATCH_HEADER_BYTES || length > bytes.length) {
-    return invalid(
-      'CORRUPT_MESSAGE',
-      `the batch length of ${length} bytes is invalid: ${bytes.length} bytes were sent`,
-    )
+    return invalid('CORRUPT_MESSAGE', `the batch length of ${length} bytes is invalid: ${bytes.length} bytes were sent`)
   }
   if (length < bytes.length) {
-    return invalid(
-      'INVALID_RECORD',
-      'exactly one record batch is accepted per partition and request',
-    )
+    return invalid('INVALID_RECORD', 'exactly one record batch is accepted per partition and request')
   }
   if (length > rules.batchBytesMax) {
     return invalid(
@@ -126,24 +113,17 @@ function checkHeader(bytes: Uint8Array, rules: ValidationRules): InvalidBatch | 
     return invalid('UNSUPPORTED_COMPRESSION_TYPE', 'zstd needs Produce version 7 or later')
   }
   const baseOffset = header.baseOffsetAt(bytes, 0)
-  if (baseOffset !== 0)
-    return invalid('INVALID_RECORD', `the base offset of the batch must be 0, but is ${baseOffset}`)
+  if (baseOffset !== 0) return invalid('INVALID_RECORD', `the base offset of the batch must be 0, but is ${baseOffset}`)
   const count = header.recordCountAt(bytes, 0)
   const lastOffsetDelta = header.lastOffsetDeltaAt(bytes, 0)
-  if (count <= 0)
-    return invalid(
-      'INVALID_RECORD',
-      `the record count of the batch must be positive, but is ${count}`,
-    )
+  if (count <= 0) return invalid('INVALID_RECORD', `the record count of the batch must be positive, but is ${count}`)
   if (lastOffsetDelta !== count - 1) {
     return invalid(
       'INVALID_RECORD',
       `the last offset delta of the batch is ${lastOffsetDelta}, which does not match its ${count} records`,
     )
   }
-  return (
-    checkBits(header.attributesAt(bytes, 0)) ?? checkProducer(bytes) ?? checkMaxTimestamp(bytes)
-  )
+  return checkBits(header.attributesAt(bytes, 0)) ?? checkProducer(bytes) ?? checkMaxTimestamp(bytes)
 }
 
 function checkBits(attributes: number): InvalidBatch | undefined {
@@ -172,15 +152,9 @@ function checkProducer(bytes: Uint8Array): InvalidBatch | undefined {
   const epoch = header.producerEpochAt(bytes, 0)
   const sequence = header.baseSequenceAt(bytes, 0)
   if (epoch < 0)
-    return invalid(
-      'INVALID_RECORD',
-      `the batch has a producer id, but its producer epoch is negative (${epoch})`,
-    )
+    return invalid('INVALID_RECORD', `the batch has a producer id, but its producer epoch is negative (${epoch})`)
   if (sequence < 0)
-    return invalid(
-      'INVALID_RECORD',
-      `the batch has a producer id, but its base sequence is negative (${sequence})`,
-    )
+    return invalid('INVALID_RECORD', `the batch has a producer id, but its base sequence is negative (${sequence})`)
   return undefined
 }
 
@@ -217,8 +191,7 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
   const isBaseNarrow = isNarrow(baseTimestampMs)
   let index = 0
   for (; cursor.next(); index++) {
-    if (index === count)
-      return invalid('INVALID_RECORD', `the batch has more records than the ${count} declared`)
+    if (index === count) return invalid('INVALID_RECORD', `the batch has more records than the ${count} declared`)
     if (cursor.offsetDelta !== index) {
       return invalid('INVALID_RECORD', `record ${index} has the offset delta ${cursor.offsetDelta}`)
     }
@@ -235,13 +208,10 @@ function checkRecords(bytes: Uint8Array, rules: ValidationRules): ValidBatch | I
     }
     if (cursor.keyBytes < 0) keyMissing = true
   }
-  if (cursor.fault !== undefined)
-    return invalid('INVALID_RECORD', `record ${index}: ${cursor.fault}`)
-  if (index !== count)
-    return invalid('INVALID_RECORD', `the batch has ${index} records, but declares ${count}`)
+  if (cursor.fault !== undefined) return invalid('INVALID_RECORD', `record ${index}: ${cursor.fault}`)
+  if (index !== count) return invalid('INVALID_RECORD', `the batch has ${index} records, but declares ${count}`)
   const { earliestMs, latestMs } = takenTimes(rules)
-  const areTaken =
-    minTimestampMs >= earliestMs && maxTimestampMs <= latestMs && !(keyMissing && rules.keyRequired)
+  const areTaken = minTimestampMs >= earliestMs && maxTimestampMs <= latestMs && !(keyMissing && rules.keyRequired)
   if (!areTaken) {
     const again = new RecordCursor(cursor.bytes, start, cursor.bytes.length)
     return refuseRecords(again, bytes, rules)
@@ -268,11 +238,7 @@ function takenTimes(rules: ValidationRules): { earliestMs: number; latestMs: num
 }
 
 /** Well-formed records of which the topic does not take some: they are named, since a client may drop just those (KIP-467). */
-function refuseRecords(
-  cursor: RecordCursor,
-  bytes: Uint8Array,
-  rules: ValidationRules,
-): InvalidBatch {
+function refuseRecords(cursor: RecordCursor, bytes: Uint8Array, rules: ValidationRules): InvalidBatch {
   const { earliestMs, latestMs } = takenTimes(rules)
   const recordErrors: RecordError[] = []
   let total = 0
@@ -282,10 +248,7 @@ function refuseRecords(
     let message: string
     if (rules.keyRequired && cursor.keyBytes < 0) {
       message = 'a compacted topic does not accept a record without a key'
-    } else if (
-      timestampMs !== header.NO_TIMESTAMP &&
-      !(timestampMs >= earliestMs && timestampMs <= latestMs)
-    ) {
+    } else if (timestampMs !== header.NO_TIMESTAMP && !(timestampMs >= earliestMs && timestampMs <= latestMs)) {
       error = 'INVALID_TIMESTAMP'
       message = `its timestamp ${timestampMs} is not within [${earliestMs}, ${latestMs}]`
     } else continue

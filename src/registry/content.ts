@@ -1,12 +1,7 @@
 // The identity of a schema, and how metadata and rule sets are merged.
 
 import { createHash } from 'node:crypto'
-import {
-  RULE_PHASES,
-  type SchemaContent,
-  type SchemaMetadata,
-  type SchemaRuleSet,
-} from './model.ts'
+import { RULE_PHASES, type SchemaContent, type SchemaMetadata, type SchemaRuleSet } from './model.ts'
 
 /** JSON that does not depend on the order of properties. */
 function sortedJson(value: unknown): string {
@@ -21,15 +16,11 @@ export const isSameJson = (a: unknown, b: unknown): boolean => sortedJson(a) ===
 
 /** Ignores metadata and rule sets. */
 export function isSameSchema(a: SchemaContent, b: SchemaContent): boolean {
-  return (
-    a.schema === b.schema && a.schemaType === b.schemaType && isSameJson(a.references, b.references)
-  )
+  return a.schema === b.schema && a.schemaType === b.schemaType && isSameJson(a.references, b.references)
 }
 
 export function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
-  return (
-    isSameSchema(a, b) && isSameJson(a.metadata, b.metadata) && isSameJson(a.ruleSet, b.ruleSet)
-  )
+  return isSameSchema(a, b) && isSameJson(a.metadata, b.metadata) && isSameJson(a.ruleSet, b.ruleSet)
 }
 
 /** The MD5 of the content as a UUID, which is normally its GUID. Equal fingerprints do not prove equal content. */
@@ -54,13 +45,10 @@ export function contentDigest(content: SchemaContent): string {
 
 export const textDigest = (text: string): string => createHash('sha256').update(text).digest('hex')
 
-export const asGuid = (hex: string): string =>
-  hex.slice(0, 32).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+export const asGuid = (hex: string): string => hex.slice(0, 32).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
 
 /** Later layers win, key by key. */
-export function mergeMetadata(
-  ...layers: readonly (SchemaMetadata | undefined)[]
-): SchemaMetadata | undefined {
+export function mergeMetadata(...layers: readonly (SchemaMetadata | undefined)[]): SchemaMetadata | undefined {
   const tags = layers.flatMap((layer) => Object.entries(layer?.tags ?? {}))
   const properties = layers.flatMap((layer) => Object.entries(layer?.properties ?? {}))
   const sensitive = new Set(layers.flatMap((layer) => layer?.sensitive ?? []))
@@ -73,9 +61,7 @@ export function mergeMetadata(
 }
 
 /** A rule of a later layer replaces the rule of the same name, and runs after the rules of earlier layers. */
-export function mergeRuleSets(
-  ...layers: readonly (SchemaRuleSet | undefined)[]
-): SchemaRuleSet | undefined {
+export function mergeRuleSets(...layers: readonly (SchemaRuleSet | undefined)[]): SchemaRuleSet | undefined {
   const phases = RULE_PHASES.flatMap((phase) => {
     const rules = layers.flatMap((layer) => layer?.[phase] ?? [])
     const last = new Map(rules.map((rule) => [rule.name, rule]))

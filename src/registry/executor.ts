@@ -75,8 +75,7 @@ export class RegistryExecutor {
       }
       return shard.change({
         ...{ topicId: topic.id, deadlineMs },
-        decide: (table, floors) =>
-          decideRegistryChange(this.#changeContext(table, floors, call), command),
+        decide: (table, floors) => decideRegistryChange(this.#changeContext(table, floors, call), command),
       })
     })
   }
@@ -107,11 +106,7 @@ export class RegistryExecutor {
     }
   }
 
-  #changeContext(
-    table: RegistryTable,
-    floors: IdFloors,
-    call: RegistryCall,
-  ): RegistryChangeContext {
+  #changeContext(table: RegistryTable, floors: IdFloors, call: RegistryCall): RegistryChangeContext {
     const { env, configs } = this.#options
     const checkLimit = (config: RegistryLimit, amount: number): void => {
       const max = configs()[config]
@@ -126,10 +121,7 @@ export class RegistryExecutor {
   }
 }
 
-async function replyOf(
-  shard: RegistryShard | undefined,
-  run: () => Promise<unknown>,
-): Promise<RegistryReply> {
+async function replyOf(shard: RegistryShard | undefined, run: () => Promise<unknown>): Promise<RegistryReply> {
   try {
     const result = await run()
     if (result === NOT_REGISTRY_LEADER) return RETRY

@@ -30,11 +30,7 @@ const RICH = {
 } as const
 
 const RECORDS: readonly RegistryRecord[] = [
-  {
-    keytype: 'ID_FLOORS',
-    key: {},
-    value: { topicId: 't', contexts: { '.': 5 }, otherContexts: 1 },
-  },
+  { keytype: 'ID_FLOORS', key: {}, value: { topicId: 't', contexts: { '.': 5 }, otherContexts: 1 } },
   schema('a', 5),
   { keytype: 'CONTEXT', key: { context: '.eu' }, value: { context: '.eu' } },
   schema(':.eu:a', 1, RICH),
@@ -47,11 +43,7 @@ const RECORDS: readonly RegistryRecord[] = [
 
 const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString()
 
-const asker = {
-  principal: { type: 'User', name: 'alice' },
-  clientHost: '::1',
-  listener: 'HTTP',
-} as const
+const asker = { principal: { type: 'User', name: 'alice' }, clientHost: '::1', listener: 'HTTP' } as const
 const call = (command: RegistryCommand): RegistryCall => ({ command, asker, timeoutMs: 1 })
 
 function assertAsStored(
@@ -95,12 +87,7 @@ test('the records and RPCs of level 15 are read and written as they were', () =>
   assertAsStored(15, records, [
     call({ kind: 'register', subject: 'a', input, normalize: false, force: true }),
     call({ kind: 'referrers', subject: 'a', version: 1, offset: 0, limit: 1, deleted: true }),
-    call({
-      kind: 'setConfig',
-      scope: 'a',
-      config: { validateNewSchemas: false },
-      clear: ['alias'],
-    }),
+    call({ kind: 'setConfig', scope: 'a', config: { validateNewSchemas: false }, clear: ['alias'] }),
     call({ kind: 'deleteMode', scope: ':.eu:', recursive: true }),
     call({ kind: 'reserveIds', context: '.eu', upTo: 7 }),
     call({ kind: 'checkImport', scope: '', versions: [planned], configs: ['a'] }),
@@ -122,8 +109,7 @@ test('the table that a compacted log leaves still knows its highest id, and its 
 })
 
 test('an unknown key type is skipped, and a malformed record is reported', () => {
-  const decode = (key: string) =>
-    decodeRegistryRecord({ key: Buffer.from(key), value: Buffer.from('{}') })
+  const decode = (key: string) => decodeRegistryRecord({ key: Buffer.from(key), value: Buffer.from('{}') })
   assert.equal(decode('{"keytype":"NOOP"}'), undefined)
   assert.throws(() => decode('{"keytype":"SCHEMA","subject":"a","version":1}'), ProtocolError)
   assert.throws(() => decode('text'), ProtocolError)

@@ -23,9 +23,7 @@ export class RegistryService {
 
   constructor(options: RegistryOptions, metrics: Metrics) {
     this.#options = options
-    options.calls?.handle(CallMethod.SCHEMA_REGISTRY, async (_, body) =>
-      (await this.load()).registry.serve(body),
-    )
+    options.calls?.handle(CallMethod.SCHEMA_REGISTRY, async (_, body) => (await this.load()).registry.serve(body))
     this.#requests = metrics.counters({
       name: 'chronik_schema_requests_total',
       help: "Authenticated requests to this node's schema registry API, by result: the HTTP status",
@@ -38,17 +36,11 @@ export class RegistryService {
     const gauge = (name: 'subjects' | 'versions' | 'bytes', what: string): void =>
       metrics.read(
         'gauge',
-        {
-          name: `chronik_schema_${name}`,
-          help: `${what}; 0 on a node without a replica of the registry`,
-        },
+        { name: `chronik_schema_${name}`, help: `${what}; 0 on a node without a replica of the registry` },
         () => this.#loaded?.registry.counts?.[name] ?? 0,
       )
     gauge('subjects', 'Subjects in the schema registry, including soft-deleted ones')
-    gauge(
-      'versions',
-      'Versions of all subjects in the schema registry, including soft-deleted ones',
-    )
+    gauge('versions', 'Versions of all subjects in the schema registry, including soft-deleted ones')
     gauge('bytes', 'Size of the schema registry, which chronik.schema.registry.bytes.max limits')
   }
 
@@ -90,10 +82,7 @@ export class RegistryService {
   }
 
   /** Decodes records for the record browser, in a worker thread that registrations do not use. */
-  async decode(
-    schema: SchemaSource,
-    payloads: readonly Uint8Array[],
-  ): ReturnType<RecordCodecs['decode']> {
+  async decode(schema: SchemaSource, payloads: readonly Uint8Array[]): ReturnType<RecordCodecs['decode']> {
     return (await this.load()).codecs.decode(schema, payloads)
   }
 

@@ -20,12 +20,7 @@ import {
 import { isRepeatableRegistration } from './commands/register.ts'
 import { RegistryError, RegistryErrorCode } from './errors.ts'
 import { RegistryExecutor } from './executor.ts'
-import {
-  decodeRegistryRpc,
-  encodeRegistryRpc,
-  type RegistryCall,
-  type RegistryReply,
-} from './rpc.ts'
+import { decodeRegistryRpc, encodeRegistryRpc, type RegistryCall, type RegistryReply } from './rpc.ts'
 import { RegistryShard } from './shard.ts'
 
 /** Longer than the time limit of a compatibility check, so that the caller hears that error. */
@@ -106,9 +101,7 @@ export class SchemaRegistry {
     } catch (error) {
       // The caller would only see a failed RPC, and retry it.
       const cause = error instanceof Error ? error.stack : String(error)
-      this.#options.env.log.error('a registry command failed unexpectedly; please report this', {
-        cause,
-      })
+      this.#options.env.log.error('a registry command failed unexpectedly; please report this', { cause })
       const message = "Internal error; see the log of the registry's leader."
       return encodeRegistryRpc({ kind: 'error', code: RegistryErrorCode.storeError, message })
     }

@@ -9,9 +9,7 @@ import { referencedSubject } from './state/table.ts'
 import { GLOBAL_SCOPE } from './subjects.ts'
 
 /** `subject`, such as `orders-value` or `:.context:`, selects the context of an id. */
-export type SchemaAddress =
-  | { readonly id: number; readonly subject?: string | undefined }
-  | { readonly guid: string }
+export type SchemaAddress = { readonly id: number; readonly subject?: string | undefined } | { readonly guid: string }
 
 /** With one of the versions that have this schema and that the caller may read. */
 export interface RegisteredSchema extends SchemaSource {
@@ -41,10 +39,7 @@ export async function resolveRegisteredSchema(
   try {
     const root = await ('guid' in address
       ? registry.run({ kind: 'byGuid', guid: address.guid }, asker)
-      : registry.run(
-          { kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE },
-          asker,
-        ))
+      : registry.run({ kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE }, asker))
     await visit(root)
     const { schemaType: type, schema: text, subject, version } = root
     return { type, text, references, subject, version }

@@ -22,8 +22,6 @@ export function encodeRegistryRpc(message: RegistryCall | RegistryReply): Uint8A
   return Buffer.from(JSON.stringify(message))
 }
 
-export function decodeRegistryRpc<Message extends RegistryCall | RegistryReply>(
-  bytes: Uint8Array,
-): Message {
+export function decodeRegistryRpc<Message extends RegistryCall | RegistryReply>(bytes: Uint8Array): Message {
   return JSON.parse(new TextDecoder().decode(bytes)) as Message
 }

@@ -10,12 +10,7 @@ import type { RegistryDecision } from './commands/context.ts'
 import { RegistryError } from './errors.ts'
 import { currentIdFloors } from './state/ids.ts'
 import { assertRegistryBatch } from './state/invariants.ts'
-import {
-  decodeRegistryRecord,
-  encodeRegistryRecord,
-  type IdFloors,
-  type RegistryRecord,
-} from './state/records.ts'
+import { decodeRegistryRecord, encodeRegistryRecord, type IdFloors, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
 
 /** This node cannot answer, and has certainly changed nothing. */
@@ -119,8 +114,7 @@ export class RegistryShard {
     if (decided.status === 'rejected') throw decided.reason
     const { records, result } = decided.value
     if (records.length === 0) return result
-    const first: RegistryRecord[] =
-      floors === table.floors ? [] : [{ keytype: 'ID_FLOORS', key: {}, value: floors }]
+    const first: RegistryRecord[] = floors === table.floors ? [] : [{ keytype: 'ID_FLOORS', key: {}, value: floors }]
     const batch = [...first, ...records]
     assertRegistryBatch(table, batch)
     const write = this.#shard.append(batch)

@@ -35,13 +35,8 @@ export function qualifySubject(subject: string, context: string): string {
 }
 
 /** Whether a look-up by id needs no other context than its scope's, in which these versions have the id. */
-export function settlesContext(
-  versions: readonly { readonly subject: string }[],
-  scope: string,
-): boolean {
-  return (
-    scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
-  )
+export function settlesContext(versions: readonly { readonly subject: string }[], scope: string): boolean {
+  return scope === GLOBAL_SCOPE || isQualified(scope) || versions.some((one) => one.subject === scope)
 }
 
 /** Accepts `orders`, `.orders` and `:.orders:`. Throws RegistryError. */
@@ -49,18 +44,14 @@ export function parseContext(text: string): string {
   const bare = text.replace(/^:|:$/g, '')
   const context = bare.startsWith('.') ? bare : `.${bare}`
   if (CONTEXT_NAME.test(context)) return context
-  throw new RegistryError(
-    'invalidSubject',
-    "A context name has up to 255 ASCII letters, digits, '.', '_' and '-'.",
-  )
+  throw new RegistryError('invalidSubject', "A context name has up to 255 ASCII letters, digits, '.', '_' and '-'.")
 }
 
 /** A subject, or with an empty name its context. Throws RegistryError. */
 export function parseScope(text: string, context: string): string {
   const split = isQualified(text) ? splitSubject(text) : { context, name: text }
   const { name } = split
-  const isValid =
-    name.length <= NAME_CHARACTERS_MAX && name.isWellFormed() && !/\p{Cc}|^:[.*]|^\*$/u.test(name)
+  const isValid = name.length <= NAME_CHARACTERS_MAX && name.isWellFormed() && !/\p{Cc}|^:[.*]|^\*$/u.test(name)
   if (isValid) return joinSubject(parseContext(split.context), name)
   throw new RegistryError(
     'invalidSubject',

@@ -48,9 +48,7 @@ function follower() {
 }
 
 const put = (key: string, value: string | null): Uint8Array =>
-  buildBatch([
-    { key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestampMs: 0 },
-  ])
+  buildBatch([{ key: Buffer.from(key), value: value === null ? null : Buffer.from(value), timestampMs: 0 }])
 
 test('R10: a log that begins anew without the ends of keys has none of these keys left', async () => {
   const { log, time, state, applied } = follower()

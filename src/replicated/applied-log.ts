@@ -291,10 +291,7 @@ export class AppliedLog<Entry> {
       if (this.#lacksTombstones) this.#beginAnew()
       if (read === undefined || this.#life !== life) continue
       const { chunks, next } = read
-      assert(
-        next > from,
-        () => `${this.log.id}: nothing to read at ${from} below the commit ${below}`,
-      )
+      assert(next > from, () => `${this.log.id}: nothing to read at ${from} below the commit ${below}`)
       for (const chunk of chunks) {
         const batches = this.#handlers.decode(chunk)
         const bytes = chunk.length / batches.length
@@ -310,10 +307,7 @@ export class AppliedLog<Entry> {
    * Reads are awaited only where storage could not answer at once. Undefined: closed, or to be tried again, since the range is
    * damaged and other replicas are there to heal it from (law R5). A replica by itself has nowhere to heal from.
    */
-  async #read(
-    from: Offset,
-    below: Offset,
-  ): Promise<{ chunks: readonly Uint8Array[]; next: Offset } | undefined> {
+  async #read(from: Offset, below: Offset): Promise<{ chunks: readonly Uint8Array[]; next: Offset } | undefined> {
     const life = this.#life
     try {
       return await this.log.read({ from, below, maxBytes: REPLAY_READ_BYTES_MAX })
@@ -342,10 +336,7 @@ export class AppliedLog<Entry> {
   /** Some that were to be read next went while this node was still behind them. */
   get #lacksTombstones(): boolean {
     const { tombstonesRemovedBelow } = this.log
-    return (
-      tombstonesRemovedBelow > this.#tombstonesRemovedBelow &&
-      tombstonesRemovedBelow > this.#appliedTo
-    )
+    return tombstonesRemovedBelow > this.#tombstonesRemovedBelow && tombstonesRemovedBelow > this.#appliedTo
   }
 
   /** The log start passed records that were not applied here, and tombstones may have been among them. */
@@ -381,10 +372,7 @@ export class AppliedLog<Entry> {
     const { role } = this.log
     if (this.#serving !== undefined || role.kind !== 'leader' || !role.established) return
     const start = this.log.epochs.entries.at(-1)
-    assert(
-      start?.epoch === role.epoch,
-      () => `${this.log.id}: leads in ${role.epoch} without its start`,
-    )
+    assert(start?.epoch === role.epoch, () => `${this.log.id}: leads in ${role.epoch} without its start`)
     if (this.#appliedTo < start.start) return
     this.#serving = role.epoch
     this.#handlers.onServing?.(role.epoch)

@@ -17,9 +17,7 @@ export function coordinatorRejectionCode(rejection: AppendRejection): ErrorCode 
   }
 }
 
-export function unknownErrorCode(
-  reason: Extract<CommitOutcome, { kind: 'unknown' }>['reason'],
-): ErrorCode {
+export function unknownErrorCode(reason: Extract<CommitOutcome, { kind: 'unknown' }>['reason']): ErrorCode {
   return reason === 'quorum-lost' ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.NOT_COORDINATOR
 }
 

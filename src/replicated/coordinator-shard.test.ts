@@ -48,10 +48,7 @@ test('it loads before it serves, and no longer serves once another node may', as
   await time.settle()
   assert.deepEqual([answer(), errorName(await shard.confirm())], ['NONE', 'NONE'])
   log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
-  assert.deepEqual(
-    [answer(), errorName(await shard.confirm())],
-    ['NONE', 'COORDINATOR_NOT_AVAILABLE'],
-  )
+  assert.deepEqual([answer(), errorName(await shard.confirm())], ['NONE', 'COORDINATOR_NOT_AVAILABLE'])
   log.loseLeadership()
   assert.deepEqual([answer(), errorName(await shard.confirm())], Array(2).fill('NOT_COORDINATOR'))
   assert.deepEqual(events, ['serves ', 'resigns'])
@@ -60,9 +57,7 @@ test('it loads before it serves, and no longer serves once another node may', as
 test('records that make no sense and kinds that are not known are passed over', async () => {
   const log = new ReplicatedLogDouble()
   const written = ['a', 'nonsense', 'later kind', 'b']
-  log.append(
-    buildBatch(written.map((word) => ({ key: null, value: Buffer.from(word), timestampMs: 0 }))),
-  )
+  log.append(buildBatch(written.map((word) => ({ key: null, value: Buffer.from(word), timestampMs: 0 }))))
   log.loseLeadership()
   log.lead()
   const { time, words, events } = shardOver(log)
@@ -94,10 +89,7 @@ test('what is refused is not written', async () => {
   const log = new ReplicatedLogDouble()
   const { shard, time } = shardOver(log)
   const large = shard.append(['x'.repeat(16 * 1024 * 1024)])
-  assert.deepEqual(
-    [large.accepted, errorName(await large.settled)],
-    [false, 'UNKNOWN_SERVER_ERROR'],
-  )
+  assert.deepEqual([large.accepted, errorName(await large.settled)], [false, 'UNKNOWN_SERVER_ERROR'])
   log.refuseWith = 'storage-full'
   const full = shard.append(['x'])
   assert.deepEqual([full.accepted, errorName(await full.settled)], [false, 'NOT_COORDINATOR'])

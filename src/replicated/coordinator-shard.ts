@@ -10,11 +10,7 @@ import { type BatchOptions, buildBatch } from '../records/build.ts'
 import type { LogRecord } from '../records/read.ts'
 import { AppliedLog } from './applied-log.ts'
 import { CommitDeadlines } from './commit-deadlines.ts'
-import {
-  outcomeErrorCode,
-  coordinatorRejectionCode,
-  unknownErrorCode,
-} from './coordinator-errors.ts'
+import { outcomeErrorCode, coordinatorRejectionCode, unknownErrorCode } from './coordinator-errors.ts'
 import { readRecordBatches, type RecordBatch } from './record-batches.ts'
 import type { CommitOutcome, ReplicatedLog } from './replicated-log.ts'
 
@@ -108,10 +104,7 @@ export class CoordinatorShard<Entry> {
       env,
       handlers: {
         decode: (batches) =>
-          readRecordBatches(batches).map((batch) => ({
-            entries: this.#decodeBatch(batch),
-            next: batch.next,
-          })),
+          readRecordBatches(batches).map((batch) => ({ entries: this.#decodeBatch(batch), next: batch.next })),
         apply: (entries) => {
           for (const replayed of entries) {
             if ('entry' in replayed) state.apply(replayed.entry, replayed)
@@ -149,9 +142,7 @@ export class CoordinatorShard<Entry> {
   /** 0 while this node answers for the state, otherwise what clients are told. */
   get unavailable(): ErrorCode {
     if (this.serving !== undefined) return ErrorCode.NONE
-    return this.#options.log.role.kind === 'leader'
-      ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-      : ErrorCode.NOT_COORDINATOR
+    return this.#options.log.role.kind === 'leader' ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : ErrorCode.NOT_COORDINATOR
   }
 
   /** As `unavailable`, after making sure that no other node has taken over (law R9). */
@@ -218,10 +209,7 @@ export class CoordinatorShard<Entry> {
       const { accepted, settled } = this.append(entries.slice(i, i + PIECE_ENTRIES_MAX))
       void settled.then((error) => {
         if (error === ErrorCode.NONE) return
-        env.log.warn('a cleanup record of the coordinator could not be written', {
-          log: log.id,
-          error,
-        })
+        env.log.warn('a cleanup record of the coordinator could not be written', { log: log.id, error })
       })
       if (!accepted) return false
     }
@@ -268,9 +256,7 @@ export class CoordinatorShard<Entry> {
       if (!(error instanceof ProtocolError)) throw error
       const { offset } = record
       const { message } = error
-      env.log.error('skipped an unknown record in the log of the coordinator', {
-        ...{ log: log.id, offset, message },
-      })
+      env.log.error('skipped an unknown record in the log of the coordinator', { ...{ log: log.id, offset, message } })
       return undefined
     }
   }

@@ -16,10 +16,7 @@ async function ledByOne() {
   const simulation = new Simulation(1)
   const members = [1, 2, 3].map((id) => new SimMember(simulation, id, [1, 2, 3]))
   for (const member of members) await member.start(undefined)
-  const voters = members.map(({ nodeId, store }) => ({
-    nodeId: asNodeId(nodeId),
-    directoryId: store!.directoryId,
-  }))
+  const voters = members.map(({ nodeId, store }) => ({ nodeId: asNodeId(nodeId), directoryId: store!.directoryId }))
   const logs: RaftLog[] = []
   const groups: RaftGroup[] = []
   for (const { node } of members) {
@@ -39,10 +36,7 @@ async function ledByOne() {
   const at = logs.findIndex(leads)
   const log = logs[at]!
   await until(() =>
-    logs.every(
-      ({ highWatermark, role }) =>
-        highWatermark === log.highWatermark && role.epoch === log.role.epoch,
-    ),
+    logs.every(({ highWatermark, role }) => highWatermark === log.highWatermark && role.epoch === log.role.epoch),
   )
   await simulation.run({ untilMs: simulation.nowMs + 1_000 })
   const [{ host }, next] = [members[at]!, members[(at + 1) % members.length]!]

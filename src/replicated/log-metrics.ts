@@ -25,10 +25,7 @@ export class LogMetrics {
   readonly leaderChanges: Counter
   readonly isUp: (node: NodeId) => boolean
 
-  constructor(
-    metrics: Metrics,
-    { clock, isUp }: { readonly clock: Clock; readonly isUp: (node: NodeId) => boolean },
-  ) {
+  constructor(metrics: Metrics, { clock, isUp }: { readonly clock: Clock; readonly isUp: (node: NodeId) => boolean }) {
     this.clock = clock
     this.isUp = isUp
     this.commits = metrics.histogram(
@@ -62,11 +59,7 @@ export class RoleWatch {
     this.#metrics = metrics
   }
 
-  changed(raft: {
-    readonly role: RaftRole
-    readonly term: LeaderEpoch
-    readonly leader: NodeId | undefined
-  }): void {
+  changed(raft: { readonly role: RaftRole; readonly term: LeaderEpoch; readonly leader: NodeId | undefined }): void {
     const { role, term, leader } = raft
     const isNew = role !== this.#role || term !== this.#term
     if (role === 'candidate' && isNew) {

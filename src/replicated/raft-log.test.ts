@@ -120,9 +120,7 @@ test('whenCommitted waits for a position of its own, in any order', async () => 
   store.sync()
   assert.ok(await waiting(beyond))
   assert.deepEqual(order, [0, 1, 2])
-  assert.deepEqual(await log.whenCommitted({ epoch: asLeaderEpoch(1), offset: asOffset(2) }), {
-    kind: 'committed',
-  })
+  assert.deepEqual(await log.whenCommitted({ epoch: asLeaderEpoch(1), offset: asOffset(2) }), { kind: 'committed' })
 })
 
 test('a full disk and a stale epoch refuse the append and leave no trace', async () => {

@@ -21,14 +21,7 @@ import type {
 import { COMMITTED, CommitWaiters } from './commit-waiters.ts'
 import { type LogMetrics, RoleWatch } from './log-metrics.ts'
 import { Observers } from './observers.ts'
-import type {
-  AppendResult,
-  CommitOutcome,
-  LogObserver,
-  OnCommit,
-  ReplicatedLog,
-  Role,
-} from './replicated-log.ts'
+import type { AppendResult, CommitOutcome, LogObserver, OnCommit, ReplicatedLog, Role } from './replicated-log.ts'
 
 export class RaftLog implements ReplicatedLog, GroupListener {
   readonly id: LogId
@@ -125,10 +118,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     this.#group.stored.roll()
   }
 
-  append(
-    batches: Uint8Array,
-    { expectedEpoch }: { readonly expectedEpoch?: LeaderEpoch } = {},
-  ): AppendResult {
+  append(batches: Uint8Array, { expectedEpoch }: { readonly expectedEpoch?: LeaderEpoch } = {}): AppendResult {
     if (this.#state !== 'open') return { kind: 'rejected', reason: 'closed' }
     const result = this.#group.append(batches, expectedEpoch)
     if (result.kind === 'accepted') this.#observers.notify((one) => one.onAppended?.(batches))
@@ -148,8 +138,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   async whenHeld(position: Position, voters: number): Promise<CommitOutcome> {
     const outcome = await this.whenCommitted(position)
-    if (outcome.kind !== 'committed' || this.#group.followers.holders(position) >= voters)
-      return outcome
+    if (outcome.kind !== 'committed' || this.#group.followers.holders(position) >= voters) return outcome
     if (this.#state === 'ended') return CLOSED
     if (this.#role.kind !== 'leader') return LOST
     return new Promise((settle) => this.#holding.push({ position, voters, settle }))
@@ -162,10 +151,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
     if (role.kind !== 'leader') return LOST
     if (!role.established) {
       const start = this.epochs.entries.at(-1)
-      assert(
-        start?.epoch === role.epoch,
-        () => `${this.id}: leads in ${role.epoch} without its start`,
-      )
+      assert(start?.epoch === role.epoch, () => `${this.id}: leads in ${role.epoch} without its start`)
       const outcome = await this.whenCommitted({ epoch: start.epoch, offset: start.start })
       if (outcome.kind !== 'committed') return outcome
     }
@@ -183,10 +169,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
 
   async rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined> {
     if (this.#state !== 'open') return undefined
-    assert(
-      range.to <= this.highWatermark,
-      () => `${this.id}: rewrite to ${range.to} above the commit`,
-    )
+    assert(range.to <= this.highWatermark, () => `${this.id}: rewrite to ${range.to} above the commit`)
     return this.#group.stored.rewriteSegments(range)
   }
 
@@ -288,8 +271,7 @@ export class RaftLog implements ReplicatedLog, GroupListener {
   onAcknowledged(): void {
     if (this.#holding.length === 0) return
     const holding = this.#holding
-    const isHeld = ({ position, voters }: Holding): boolean =>
-      this.#group.followers.holders(position) >= voters
+    const isHeld = ({ position, voters }: Holding): boolean => this.#group.followers.holders(position) >= voters
     this.#holding = holding.filter((each) => !isHeld(each))
     for (const each of holding) if (isHeld(each)) each.settle(COMMITTED)
   }

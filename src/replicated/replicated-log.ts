@@ -225,11 +225,7 @@ export interface LogSpec {
   readonly id: LogId
   /** Readable folder name, `<topic>-<partition>`. */
   readonly directory: string
-  readonly config: {
-    readonly segmentBytes: number
-    readonly segmentMs: number
-    readonly indexIntervalBytes: number
-  }
+  readonly config: { readonly segmentBytes: number; readonly segmentMs: number; readonly indexIntervalBytes: number }
   /** The group's initial voters, the preferred leader first (law R7). A replica that they don't name begins as a learner. */
   readonly voters: readonly Voter[]
   /** The epoch of the last configuration that the controller has recorded: the floor of a replica that is created empty. */

@@ -49,10 +49,7 @@ test('a key leads to the shard of its partition while that serves here', () => {
   assert.equal(router.route('1').shard, shard)
   assert.equal(answer('2'), 'NOT_COORDINATOR')
   shard.unavailable = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
-  assert.deepEqual(
-    [answer('1'), router.route('1').shard],
-    ['COORDINATOR_LOAD_IN_PROGRESS', undefined],
-  )
+  assert.deepEqual([answer('1'), router.route('1').shard], ['COORDINATOR_LOAD_IN_PROGRESS', undefined])
   assert.deepEqual([...router.all()], [shard])
   router.remove(1)
   assert.deepEqual([shard.closed, answer('1')], [true, 'NOT_COORDINATOR'])
@@ -65,20 +62,13 @@ test('a closed router has closed its shards and takes no others', () => {
   const { shard } = router.route('0')
   router.close()
   router.add(0, log)
-  assert.deepEqual(
-    [shard?.closed, answer('0'), [...router.all()]],
-    [true, 'COORDINATOR_NOT_AVAILABLE', []],
-  )
+  assert.deepEqual([shard?.closed, answer('0'), [...router.all()]], [true, 'COORDINATOR_NOT_AVAILABLE', []])
 })
 
 test('whoever looks for a coordinator has its topic created', async () => {
   const { router, answer } = routerOf()
   assert.equal(answer('5'), 'COORDINATOR_NOT_AVAILABLE')
-  assert.deepEqual(await router.find('5'), {
-    errorCode: ErrorCode.NONE,
-    errorMessage: null,
-    partition: 2,
-  })
+  assert.deepEqual(await router.find('5'), { errorCode: ErrorCode.NONE, errorMessage: null, partition: 2 })
   const refused = routerOf({ created: ErrorCode.INVALID_REPLICATION_FACTOR })
   const { errorCode, partition } = await refused.router.find('5')
   assert.deepEqual([errorName(errorCode), partition], ['COORDINATOR_NOT_AVAILABLE', -1])

@@ -83,9 +83,7 @@ export class ShardRouter<Shard extends RoutedShard> {
     const shard = this.#shards.get(topic.partitionOf(key, count))
     if (shard === undefined) return noShard(ErrorCode.NOT_COORDINATOR)
     const { unavailable } = shard
-    return unavailable === ErrorCode.NONE
-      ? { shard, errorCode: ErrorCode.NONE }
-      : noShard(unavailable)
+    return unavailable === ErrorCode.NONE ? { shard, errorCode: ErrorCode.NONE } : noShard(unavailable)
   }
 
   /** Creates the topic when it is missing, and then answers COORDINATOR_NOT_AVAILABLE until it is there. */

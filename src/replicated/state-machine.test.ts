@@ -163,10 +163,7 @@ test('whatever the order of commits and elections, every answered command is in 
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ kind: fc.constant('add' as const), word: fc.nat(9) }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('commit' as const) }) },
-    {
-      weight: 1,
-      arbitrary: fc.record({ kind: fc.constant('election' as const), keep: fc.boolean() }),
-    },
+    { weight: 1, arbitrary: fc.record({ kind: fc.constant('election' as const), keep: fc.boolean() }) },
   )
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
@@ -177,9 +174,7 @@ test('whatever the order of commits and elections, every answered command is in 
       for (const one of steps) {
         if (one.kind === 'add') {
           const word = String(one.word)
-          void machine
-            .submit(add(word))
-            .then((outcome) => outcome.kind === 'done' && answered.push(word))
+          void machine.submit(add(word)).then((outcome) => outcome.kind === 'done' && answered.push(word))
         } else if (one.kind === 'commit') {
           log.commit()
         } else {
@@ -230,9 +225,7 @@ test('what others append in between is applied in its place, before anything is 
   const { machine, time } = machineOver(log)
   const answers: string[] = []
   const submit = (word: string) =>
-    machine
-      .submit(add(word))
-      .then(({ kind }) => answers.push(`${word} ${kind} ${machine.state.words.join('')}`))
+    machine.submit(add(word)).then(({ kind }) => answers.push(`${word} ${kind} ${machine.state.words.join('')}`))
   void submit('a')
   log.append(buildBatch([{ ...definition.encode('x'), timestampMs: 0 }]))
   void submit('b')
@@ -250,10 +243,7 @@ test('what others append in between is applied in its place, before anything is 
 const SNAPSHOTS = {
   every: { records: 3, bytes: 1_000_000 },
   encode: ({ words }: Words) => new TextEncoder().encode(words.join(' ')),
-  decode: (bytes: Uint8Array, offset: number): Words => ({
-    words: text.decode(bytes).split(' '),
-    offset,
-  }),
+  decode: (bytes: Uint8Array, offset: number): Words => ({ words: text.decode(bytes).split(' '), offset }),
 }
 
 function keptMachine(log: ReplicatedLogDouble, time = new VirtualTime()) {
@@ -272,10 +262,7 @@ function keptMachine(log: ReplicatedLogDouble, time = new VirtualTime()) {
   return { machine, time, restored, applied, deaths }
 }
 
-async function addAll(
-  { machine, time }: ReturnType<typeof keptMachine>,
-  words: readonly string[],
-): Promise<void> {
+async function addAll({ machine, time }: ReturnType<typeof keptMachine>, words: readonly string[]): Promise<void> {
   for (const word of words) {
     const added = machine.submit(add(word))
     await time.settle()

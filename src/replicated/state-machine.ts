@@ -48,11 +48,7 @@ export type CommandOutcome<Response> =
 export interface StateMachineOptions<State, Change> {
   readonly log: ReplicatedLog
   readonly definition: StateDefinition<State, Change>
-  readonly env: {
-    readonly clock: Clock
-    readonly timers: Timers
-    readonly host: Pick<Host, 'fatal'>
-  }
+  readonly env: { readonly clock: Clock; readonly timers: Timers; readonly host: Pick<Host, 'fatal'> }
   /** After each applied batch, in order, synchronously. Must not throw. */
   readonly onApplied?: (before: State, after: State, changes: readonly Change[]) => void
   /** A snapshot took the place of what was applied: at a start, or when this node had fallen behind. Must not throw. */
@@ -136,9 +132,7 @@ export class ReplicatedStateMachine<State, Change> {
   }
 
   /** As `submit`, for what only reads: the answer is not staler than the call (law R9). */
-  async read<Response>(
-    answer: (state: State, nowMs: number) => Response,
-  ): Promise<CommandOutcome<Response>> {
+  async read<Response>(answer: (state: State, nowMs: number) => Response): Promise<CommandOutcome<Response>> {
     if (this.#log.serving === undefined) return this.#notServing()
     const confirmed = await this.#log.log.readBarrier()
     if (confirmed.kind !== 'committed') return confirmed
@@ -151,9 +145,7 @@ export class ReplicatedStateMachine<State, Change> {
     return { kind: 'rejected', reason: leads ? 'loading' : 'not-leader' }
   }
 
-  #replicate(
-    changes: readonly Change[],
-  ): Promise<CommitOutcome> | { kind: 'rejected'; reason: AppendRejection } {
+  #replicate(changes: readonly Change[]): Promise<CommitOutcome> | { kind: 'rejected'; reason: AppendRejection } {
     const timestampMs = this.#clock.nowMs()
     const records = changes.map((change) => ({ ...this.#definition.encode(change), timestampMs }))
     const batch = buildBatch(records)

@@ -62,8 +62,7 @@ export class AppendFrame {
 
   /** A follower that was restarted with an earlier build must get neither configurations nor transactional batches. */
   isReadableBy(follower: NodeId): boolean {
-    if (hasConfiguration(this.#plan.starts))
-      return this.#node.knowsLevel(follower, Level.MEMBERSHIP)
+    if (hasConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, Level.MEMBERSHIP)
     if (this.#node.knowsLevel(follower, Level.TRANSACTIONS)) return true
     return !this.#batches.some(hasTransactionalBatch)
   }

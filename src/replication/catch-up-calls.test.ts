@@ -33,8 +33,7 @@ test('CATCH_UPS', async () => {
   const learner = { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }
   const catchUps = new CatchUps({ calls, peers: () => [four], local: () => [learner] })
   assert.deepEqual(await catchUps.describe(), [learner, learner])
-  const json =
-    '[{"log":"t-0","leader":1,"nodeId":4,"bytesDone":5,"bytesTotal":9,"bytesPerSecond":2}]'
+  const json = '[{"log":"t-0","leader":1,"nodeId":4,"bytesDone":5,"bytesTotal":9,"bytesPerSecond":2}]'
   assert.deepEqual(sent, [[20, '', hex(Buffer.from(json))]])
 })
 

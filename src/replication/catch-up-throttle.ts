@@ -95,9 +95,7 @@ export class CatchUpThrottle {
   constructor(options: CatchUpThrottleOptions) {
     this.#options = options
     this.#outgoing = new ByteRateLimiter(options.env.clock, () => this.config.rate('leader'))
-    this.#toLearners = new ByteRateLimiter(options.env.clock, () =>
-      this.config.rate('reassignment'),
-    )
+    this.#toLearners = new ByteRateLimiter(options.env.clock, () => this.config.rate('reassignment'))
     this.#incoming = new ByteRateLimiter(options.env.clock, () => this.config.rate('follower'))
     options.calls.handle(CallMethod.CATCH_UP_CREDIT, async (_, body) => {
       this.#incoming.charge(decodeByteCount(body))

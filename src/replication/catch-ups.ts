@@ -81,19 +81,11 @@ export function withCopied(
   { end, bytes }: { readonly end: Offset; readonly bytes: number },
 ): CopiedBytes {
   const { baseOffset } = segments.findLast((segment) => segment.baseOffset < end) ?? copied
-  return {
-    ...copied,
-    baseOffset,
-    bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes,
-  }
+  return { ...copied, baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
 }
 
 /** Within a segment, records are taken to be of equal size, unless `copied` has counted that segment's bytes. */
-export function bytesAbove(
-  segments: readonly SegmentInfo[],
-  from: Offset,
-  copied?: CopiedBytes,
-): number {
+export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: CopiedBytes): number {
   let sum = 0
   for (const { baseOffset, endOffset, bytes } of segments) {
     if (endOffset <= from) continue

@@ -23,10 +23,7 @@ test('a replica of a node by itself had none', () => {
 })
 
 test('a later version is refused, and so is what is no descriptor', () => {
-  assert.throws(
-    () => decodeDescriptor(bytesOf({ version: 2, voters: [] })),
-    /version 2: written by a later version/,
-  )
+  assert.throws(() => decodeDescriptor(bytesOf({ version: 2, voters: [] })), /version 2: written by a later version/)
   const pairs = [[1], [1, 'a', 2], ['1', 'a'], [1.5, 'a'], [1, 2], 'ab', null]
   const wrong = [7, null, {}, ...pairs.map((pair) => [[1, 'a'], pair])]
   for (const value of wrong) {

@@ -32,8 +32,7 @@ export function decodeDescriptor(bytes: Uint8Array): RaftConfiguration | undefin
     )
   }
   const { voters, clusterId } = value
-  if (!Array.isArray(voters) || !voters.every(isVoterPair))
-    throw new Error('a descriptor without voters')
+  if (!Array.isArray(voters) || !voters.every(isVoterPair)) throw new Error('a descriptor without voters')
   return {
     voters: voters.map(([nodeId, directoryId]) => ({ nodeId: asNodeId(nodeId), directoryId })),
     ...(typeof clusterId === 'string' ? { clusterId } : {}),
@@ -45,10 +44,5 @@ function isRecord(value: unknown): value is Record<string, unknown> {
 }
 
 function isVoterPair(value: unknown): value is [number, string] {
-  return (
-    Array.isArray(value) &&
-    value.length === 2 &&
-    Number.isInteger(value[0]) &&
-    typeof value[1] === 'string'
-  )
+  return Array.isArray(value) && value.length === 2 && Number.isInteger(value[0]) && typeof value[1] === 'string'
 }

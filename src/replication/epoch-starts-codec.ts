@@ -19,11 +19,7 @@ const utf8 = new TextDecoder()
 export const hasConfiguration = (starts: readonly EpochStart[]): boolean =>
   starts.some(({ voters }) => voters !== undefined)
 
-export function writeStarts(
-  writer: Writer,
-  starts: readonly EpochStart[],
-  withVoters: boolean,
-): void {
+export function writeStarts(writer: Writer, starts: readonly EpochStart[], withVoters: boolean): void {
   writer.uint32(starts.length)
   let before: VoterSet | undefined
   for (const { epoch, start, voters } of starts) {

@@ -21,20 +21,10 @@ test('an acknowledgement that finds the control lane full arrives all the same',
   other.kill()
   // 1 Gbit/s. What is sent is as large as an answer of `healing.ts` for a batch of 12 MB.
   simulation.network.setLink(follower.host.name, leader.host.name, { bytesPerMs: 125_000 })
-  const call = follower.node!.cluster.calls.call(
-    asNodeId(leader.nodeId),
-    99,
-    new Uint8Array(12 << 20),
-    5_000,
-  )
+  const call = follower.node!.cluster.calls.call(asNodeId(leader.nodeId), 99, new Uint8Array(12 << 20), 5_000)
   call.catch((error: unknown) => assert.ok(error instanceof CallError))
   // More of those would take memory without bound.
-  const another = follower.node!.cluster.calls.call(
-    asNodeId(leader.nodeId),
-    99,
-    new Uint8Array(1),
-    5_000,
-  )
+  const another = follower.node!.cluster.calls.call(asNodeId(leader.nodeId), 99, new Uint8Array(1), 5_000)
   await assert.rejects(another, CallError)
   const end = leader.append('second')
   await group.until('the commit', () => leader.raft.commit.offset >= end, 60_000)

@@ -11,8 +11,7 @@ import { RateMeter } from './catch-ups.ts'
 import { RemoteStarts } from './remote-starts.ts'
 import { LoneGroup } from './testing/lone-group.ts'
 
-const voters = (...ids: number[]) =>
-  ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
+const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
 const four = asNodeId(4)
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
 
@@ -66,8 +65,7 @@ test('a learner whose replica is not open yet is asked again only after a pause'
 
 const ENDS: Record<string, (lone: LoneGroup) => void> = {
   'its group is closed': (lone) => lone.group.close(),
-  'its leadership has ended': (lone) =>
-    lone.receive(2, { kind: 'higher-term', term: asLeaderEpoch(9) }),
+  'its leadership has ended': (lone) => lone.receive(2, { kind: 'higher-term', term: asLeaderEpoch(9) }),
 }
 
 for (const [name, end] of Object.entries(ENDS)) {
@@ -116,11 +114,8 @@ test('the Raft core hears of the learners only when they change', (t) => {
   const lone = new LoneGroup().established()
   lone.knows.set(4, Level.MEMBERSHIP - 1)
   const step = t.mock.method(lone.raft, 'step')
-  for (const ids of [[4], [4], [4, 5], [5], [6]])
-    lone.group.peers.setStandingLearners(voters(...ids))
-  const told = step.mock.calls.flatMap(({ arguments: [event] }) =>
-    event.kind === 'learners' ? [event.nodes] : [],
-  )
+  for (const ids of [[4], [4], [4, 5], [5], [6]]) lone.group.peers.setStandingLearners(voters(...ids))
+  const told = step.mock.calls.flatMap(({ arguments: [event] }) => (event.kind === 'learners' ? [event.nodes] : []))
   assert.deepEqual(told, [[4], [4, 5], [5], [6]])
 })
 

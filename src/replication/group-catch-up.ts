@@ -6,14 +6,7 @@ import type { LocalBytes } from '../raft/events.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { StoredLog } from '../storage/store.ts'
 import type { ThrottledSides } from './catch-up-throttle.ts'
-import {
-  bytesAbove,
-  type CatchUp,
-  type CopiedBytes,
-  estimatedCopy,
-  RateMeter,
-  withCopied,
-} from './catch-ups.ts'
+import { bytesAbove, type CatchUp, type CopiedBytes, estimatedCopy, RateMeter, withCopied } from './catch-ups.ts'
 import type { Followers } from './followers.ts'
 import type { WireBatch } from './group-codec.ts'
 import type { GroupNode } from './group-node.ts'

@@ -12,12 +12,7 @@ import { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import type { Message } from '../raft/messages.ts'
 import { testBatch } from '../storage/testing/batches.ts'
-import {
-  decodeGroupMessage,
-  encodeGroupMessage,
-  SNAPSHOT_BYTES_MAX,
-  type GroupMessage,
-} from './group-codec.ts'
+import { decodeGroupMessage, encodeGroupMessage, SNAPSHOT_BYTES_MAX, type GroupMessage } from './group-codec.ts'
 
 const GROUP = asLogId('topic-0')
 const term = fc.nat(0x7fff_ffff).map(asLeaderEpoch)
@@ -75,14 +70,7 @@ const MODELS: { [K in Message['kind']]: fc.Arbitrary<Extract<Message, { kind: K 
     suspect: flag,
     begunBelow: logStart,
   }),
-  mismatch: recordOf({
-    kind: is('mismatch'),
-    term,
-    prev: position,
-    end: position,
-    epochs: starts,
-    logStart,
-  }),
+  mismatch: recordOf({ kind: is('mismatch'), term, prev: position, end: position, epochs: starts, logStart }),
   deferred: recordOf({ kind: is('deferred'), term }),
   install: recordOf({
     kind: is('install'),
@@ -92,10 +80,9 @@ const MODELS: { [K in Message['kind']]: fc.Arbitrary<Extract<Message, { kind: K 
     keep: position,
     tombstonesRemovedBelow: logStart,
     epochs: starts,
-    snapshot: fc.option(
-      recordOf({ at: position, totalBytes: fc.constant(0), from: fc.constant(0) }),
-      { nil: undefined },
-    ),
+    snapshot: fc.option(recordOf({ at: position, totalBytes: fc.constant(0), from: fc.constant(0) }), {
+      nil: undefined,
+    }),
   }).map((fields) => ({ ...fields, begin: asOffset(Math.max(fields.begin, fields.logStart)) })),
   clear: recordOf({ kind: is('clear'), term, at: position, round }),
   'timeout-now': recordOf({ kind: is('timeout-now'), term }),
@@ -190,10 +177,7 @@ test('other bytes are refused, or are the one encoding of what they are read as'
 })
 
 test('epoch starts that do not ascend, and an epoch, an offset or a flag that is none, are refused', () => {
-  const start = (epoch: number, at: number) => ({
-    epoch: asLeaderEpoch(epoch),
-    start: asOffset(at),
-  })
+  const start = (epoch: number, at: number) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(at) })
   const kind = 'install'
   const none = asOffset(0)
   const keep = { epoch: asLeaderEpoch(1), offset: none }
@@ -210,12 +194,7 @@ test('epoch starts that do not ascend, and an epoch, an offset or a flag that is
   }
   const grant = { kind: 'vote-grant', term: asLeaderEpoch(1), candidacy: 1 } as const
   assert.throws(() => decoded(bytesOf({ ...grant, logStart: asOffset(-1) })), ProtocolError)
-  const reply = bytesOf({
-    kind: 'pre-vote-reply',
-    term: asLeaderEpoch(1),
-    forTerm: asLeaderEpoch(1),
-    granted: true,
-  })
+  const reply = bytesOf({ kind: 'pre-vote-reply', term: asLeaderEpoch(1), forTerm: asLeaderEpoch(1), granted: true })
   assert.throws(() => decoded(reply.with(-1, 2)), ProtocolError)
 })
 
@@ -265,10 +244,7 @@ const INSTALL_WITH_VOTERS =
   `${STARTS_WITH_VOTERS}00`
 
 test('appends and installs with configurations keep their bytes, and a malformed configuration is refused', () => {
-  const [a, b, c] = ['a', 'b', 'c'].map((directoryId, i) => ({
-    nodeId: asNodeId(i + 1),
-    directoryId,
-  }))
+  const [a, b, c] = ['a', 'b', 'c'].map((directoryId, i) => ({ nodeId: asNodeId(i + 1), directoryId }))
   const joint = new VoterSet([a!, b!], [a!, c!])
   const epochs = [
     { epoch: 1, start: 0 },
@@ -292,8 +268,7 @@ test('appends and installs with configurations keep their bytes, and a malformed
     assert.deepEqual(read, expected)
     assert.equal(Buffer.from(bytesOf(read)).toString('hex'), hex)
   }
-  const changed = (from: string, to: string) => () =>
-    decoded(Buffer.from(APPEND_WITH_VOTERS.replace(from, to), 'hex'))
+  const changed = (from: string, to: string) => () => decoded(Buffer.from(APPEND_WITH_VOTERS.replace(from, to), 'hex'))
   assert.throws(changed('00000002000162', '00000001000162'), /names a node twice/)
   assert.throws(changed('0000000803', '0000000804'), /of form 4/)
   assert.throws(changed('0000000803', '0000000801'), /without a first/)

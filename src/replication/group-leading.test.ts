@@ -183,9 +183,7 @@ test('R10: a log start is there once a majority has moved it, durably', async ()
   const group = new LoneGroup().established()
   const seen: string[] = []
   const moving = (offset: number): void =>
-    void group.group
-      .advanceLogStart(asOffset(offset))
-      .then((reached) => seen.push(`${offset}: ${reached}`))
+    void group.group.advanceLogStart(asOffset(offset)).then((reached) => seen.push(`${offset}: ${reached}`))
   moving(2)
   moving(4)
   assert.deepEqual(group.takeTrace(), [

@@ -84,8 +84,7 @@ export class GroupPeers {
    */
   admits(peer: NodeId, directoryId: string): boolean {
     const known =
-      this.#options.raft.voters.directoryOf(peer) ??
-      this.#learners.find(({ nodeId }) => nodeId === peer)?.directoryId
+      this.#options.raft.voters.directoryOf(peer) ?? this.#learners.find(({ nodeId }) => nodeId === peer)?.directoryId
     return known === undefined || known === directoryId
   }
 
@@ -122,10 +121,8 @@ export class GroupPeers {
     if (node.store.level < Level.MEMBERSHIP) return false
     const joint = new VoterSet(voters.current, to)
     const isCaughtUp = (peer: NodeId): boolean =>
-      peer === node.nodeId ||
-      (followers.isCaughtUp(peer, LAG_MS_MAX) && node.knowsLevel(peer, Level.MEMBERSHIP))
-    const isOlderBuild = (peer: NodeId): boolean =>
-      node.isUp(peer) && !node.knowsLevel(peer, Level.MEMBERSHIP)
+      peer === node.nodeId || (followers.isCaughtUp(peer, LAG_MS_MAX) && node.knowsLevel(peer, Level.MEMBERSHIP))
+    const isOlderBuild = (peer: NodeId): boolean => node.isUp(peer) && !node.knowsLevel(peer, Level.MEMBERSHIP)
     return (
       joint.nodes.every((peer) => (voters.has(peer) ? !isOlderBuild(peer) : isCaughtUp(peer))) &&
       joint.hasQuorum(isCaughtUp)
@@ -135,8 +132,7 @@ export class GroupPeers {
   #updateLearners(): void {
     const { node, raft, step, forget } = this.#options
     const wanted = new Map<NodeId, Voter>()
-    for (const one of [...(this.#step?.voters ?? []), ...this.#standing])
-      wanted.set(one.nodeId, one)
+    for (const one of [...(this.#step?.voters ?? []), ...this.#standing]) wanted.set(one.nodeId, one)
     wanted.delete(node.nodeId)
     const gone = this.#learners.filter(({ nodeId }) => !wanted.has(nodeId))
     const isSame = gone.length === 0 && wanted.size === this.#learners.length

@@ -30,12 +30,7 @@ export class GroupSender {
   }
 
   /** Copies the batches. False: nothing was sent, and the append needs an `AppendFrame`. */
-  batchAppend(
-    to: NodeId,
-    plan: AppendPlan,
-    fields: entry.AppendFields,
-    run: entry.BatchRun,
-  ): boolean {
+  batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.BatchRun): boolean {
     if (!entry.isSteadyAppend(plan, fields)) return false
     const space = this.#node.addEntry(to, 'data', entry.appendBytes(this.key, run.bytes))
     if (space === undefined) return false

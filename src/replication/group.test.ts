@@ -30,12 +30,7 @@ test('R2: a term is saved before entries of it, then comes what is said, then wh
   assert.deepEqual(group.takeTrace(), ['send ack to 2'])
   const next = { prev: at(2, 7), starts: [], commit: at(2, 8) }
   group.append(next, [oneRecord(2, 7)])
-  assert.deepEqual(group.takeTrace(), [
-    'append 7',
-    'replicated 7',
-    'send ack to 2',
-    'committed (2, 8)',
-  ])
+  assert.deepEqual(group.takeTrace(), ['append 7', 'replicated 7', 'send ack to 2', 'committed (2, 8)'])
 })
 
 test('R2: a vote is saved before it is said, and a term before the answer that names it', () => {
@@ -209,10 +204,7 @@ test('R9: a suspect replica can not vouch for having done nothing in a higher te
   suspect.takeTrace()
   suspect.append()
   assert.equal(suspect.group.vouchedEpoch, undefined)
-  assert.deepEqual(suspect.takeTrace().slice(0, 2), [
-    'save term 2, vote undefined, suspect',
-    'start epoch 2',
-  ])
+  assert.deepEqual(suspect.takeTrace().slice(0, 2), ['save term 2, vote undefined, suspect', 'start epoch 2'])
   suspect.sync()
   suspect.receive(2, { kind: 'clear', term: term(2), at: at(2, 6), round: 1 })
   assert.equal(suspect.group.vouchedEpoch, 2)

@@ -334,8 +334,7 @@ export class RaftGroup {
     try {
       this.stored.append(batches, summary, JUST_CHECKED)
     } catch (error) {
-      if (error instanceof StoreError && error.code === 'storage-full')
-        return rejected('storage-full')
+      if (error instanceof StoreError && error.code === 'storage-full') return rejected('storage-full')
       throw error
     }
     const { end } = this.stored
@@ -400,13 +399,7 @@ export class RaftGroup {
     const { durable, durableHardState } = this.stored
     const log = this.#isDamaged ? soundEnd(this.stored) : durable
     const hardState = durableHardState as typeof durableHardState & { term: LeaderEpoch }
-    this.#step({
-      kind: 'durable',
-      log,
-      logStart: this.#logStarts.durable,
-      hardState,
-      nowMs: this.#now(),
-    })
+    this.#step({ kind: 'durable', log, logStart: this.#logStarts.durable, hardState, nowMs: this.#now() })
     // The leader is one of those that hold it, and may be the last.
     if (!this.#closed && this.#raft.role === 'leader') this.#listener.onAcknowledged()
   }

@@ -59,10 +59,7 @@ class Ward {
         call: (to, method, body) => {
           if (method === CallMethod.SNAPSHOT) return this.#snapshotAsked(to)
           const view = new DataView(body.buffer, body.byteOffset, body.byteLength)
-          const [from, until] = [
-            view.getBigInt64(body.length - 16),
-            view.getBigInt64(body.length - 8),
-          ]
+          const [from, until] = [view.getBigInt64(body.length - 16), view.getBigInt64(body.length - 8)]
           this.asked.push(`${from} to ${until} of ${to}`)
           return this.answer(body).then((bytes) => Buffer.concat([this.#head(), bytes]))
         },
@@ -408,11 +405,7 @@ test('an answer says whether the bytes went from here, while readers get them el
 test('damage heals by a release only below where the bytes of the leader begin above its log start, in the same log', () => {
   const epochs = [{ epoch: asLeaderEpoch(1), start: asOffset(0) }]
   const leader = { logStart: asOffset(1), begin: asOffset(5), epochs }
-  const log = {
-    damage: { from: asOffset(2), to: asOffset(4) },
-    epochs: new EpochTable(epochs),
-    end: at(1, 6),
-  }
+  const log = { damage: { from: asOffset(2), to: asOffset(4) }, epochs: new EpochTable(epochs), end: at(1, 6) }
   assert.equal(healedByRelease(log, leader), 4)
   assert.equal(healedByRelease(log, { ...leader, begin: asOffset(3) }), 3)
   assert.equal(healedByRelease(log, { ...leader, begin: asOffset(2) }), undefined)

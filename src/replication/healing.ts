@@ -108,10 +108,7 @@ export class Healing {
     const isWhole = this.#isSick(group)
     this.#sick.delete(group)
     if (!isWhole) return
-    this.#options.env.log?.info('a damaged replica was repaired', {
-      event: 'damage',
-      log: group.id,
-    })
+    this.#options.env.log?.info('a damaged replica was repaired', { event: 'damage', log: group.id })
     group.healed()
   }
 
@@ -139,12 +136,7 @@ export class Healing {
       let from = asOffset(Math.max(damage.from, stored.localStart))
       while (from < damage.to) {
         const request = encodeRange({ group: group.id, from, to: damage.to })
-        const answer = await this.#options.calls.call(
-          leader,
-          CallMethod.FETCH_RANGE,
-          request,
-          CALL_MS_MAX,
-        )
+        const answer = await this.#options.calls.call(leader, CallMethod.FETCH_RANGE, request, CALL_MS_MAX)
         const { tombstonesRemovedBelow, spared, elsewhere, bytes } = decodeAnswer(answer)
         if (!this.#isSick(group)) return false
         if (elsewhere) {
@@ -206,8 +198,7 @@ export class Healing {
     // As of after the read: what is gone may be missing from it.
     const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
     const spared = group !== undefined && canSpare(group, from)
-    const elsewhere =
-      group !== undefined && group.raft.role === 'leader' && isElsewhere(group, first)
+    const elsewhere = group !== undefined && group.raft.role === 'leader' && isElsewhere(group, first)
     return encodeAnswer({ tombstonesRemovedBelow, spared, elsewhere, bytes })
   }
 

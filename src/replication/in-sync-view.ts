@@ -44,9 +44,7 @@ export class InSyncView {
     const led = group?.raft.role === 'leader' ? group.followers : undefined
     const leader = led === undefined ? leaderOf(id) : nodeId
     const lagging =
-      led?.lagging(this.#lagMsMax) ??
-      (leader === undefined ? undefined : this.#laggingAt.get(leader)?.get(id)) ??
-      []
+      led?.lagging(this.#lagMsMax) ?? (leader === undefined ? undefined : this.#laggingAt.get(leader)?.get(id)) ?? []
     const isInSync = (node: NodeId): boolean =>
       (node === nodeId || isUp(node)) && !lagging.includes(node) && led?.isLearner(node) !== true
     return replicas.every(isInSync) ? replicas : replicas.filter(isInSync)
@@ -57,9 +55,7 @@ export class InSyncView {
     const { nodeId, groups, leaderOf } = this.#options
     const group = groups.get(id)
     if (group?.raft.role === 'leader') {
-      return replicas.filter(
-        (node) => node === nodeId || group.followers.isCaughtUp(node, this.#lagMsMax),
-      )
+      return replicas.filter((node) => node === nodeId || group.followers.isCaughtUp(node, this.#lagMsMax))
     }
     const leader = leaderOf(id)
     if (leader === undefined || !this.#laggingAt.has(leader)) return undefined

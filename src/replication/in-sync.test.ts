@@ -8,13 +8,7 @@ import type { Position } from '../base/position.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
-import {
-  decodeLagging,
-  encodeLagging,
-  FollowerLags,
-  sameLagging,
-  type LaggingByGroup,
-} from './in-sync.ts'
+import { decodeLagging, encodeLagging, FollowerLags, sameLagging, type LaggingByGroup } from './in-sync.ts'
 
 const node = asNodeId(2)
 const at = (offset: number): Position => ({ epoch: asLeaderEpoch(1), offset: asOffset(offset) })

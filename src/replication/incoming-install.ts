@@ -66,11 +66,7 @@ export class IncomingInstall {
   }
 }
 
-function continues(
-  { from, head, bytes }: Gathering,
-  node: NodeId,
-  message: InstallRequest,
-): boolean {
+function continues({ from, head, bytes }: Gathering, node: NodeId, message: InstallRequest): boolean {
   const [one, other] = [head.snapshot, message.snapshot]
   return (
     from === node &&

@@ -54,9 +54,7 @@ test('the snapshot of an install is durable before anything of the install count
   group.log.adopted!(true)
   await turn()
   assert.deepEqual(
-    group.log.saved.map(
-      ({ at: { offset }, bytes }) => `${offset}: ${Buffer.from(bytes).toString()}`,
-    ),
+    group.log.saved.map(({ at: { offset }, bytes }) => `${offset}: ${Buffer.from(bytes).toString()}`),
     ['45: abcd'],
   )
   const trace = group.takeTrace()
@@ -224,10 +222,7 @@ async function pumped(group: LoneGroup): Promise<string[]> {
   return takeSent(group)
 }
 
-const snapshot = (offset: number, bytes = 4, epoch = 1) => ({
-  at: at(epoch, offset),
-  bytes: new Uint8Array(bytes),
-})
+const snapshot = (offset: number, bytes = 4, epoch = 1) => ({ at: at(epoch, offset), bytes: new Uint8Array(bytes) })
 
 test('a follower that begins at the log start is sent the snapshot in pieces, once it was found', async () => {
   const group = leading()

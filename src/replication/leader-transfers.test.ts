@@ -2,14 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  asLeaderEpoch,
-  asLogId,
-  asNodeId,
-  asOffset,
-  type LeaderEpoch,
-  type NodeId,
-} from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LeaderEpoch, type NodeId } from '../base/brand.ts'
 import { Writer } from '../protocol/writer.ts'
 import { CallError, type CallHandler } from '../cluster/rpc.ts'
 import { LeaderTransfers, type TransferOutcome } from './leader-transfers.ts'
@@ -212,10 +205,7 @@ test('who asks for a transfer that is under way hears of that; to another node i
   assert.deepEqual(timeoutsNow(node.group), [2])
   node.group.goesDown(2)
   await node.time.pass(10)
-  assert.deepEqual(
-    [first.outcome, same.outcome, other.outcome],
-    ['timed-out', 'timed-out', undefined],
-  )
+  assert.deepEqual([first.outcome, same.outcome, other.outcome], ['timed-out', 'timed-out', undefined])
   assert.deepEqual(timeoutsNow(node.group), [3])
   node.elected(three)
   await node.time.pass(10)

@@ -88,10 +88,7 @@ export class LeaderTransfers {
    * Every leadership of this node that one of the nodes can take goes to the first of its voters that can. Resolves when all
    * have moved or failed to, or after the time.
    */
-  async handOver(options: {
-    readonly withinMs: number
-    readonly allowed?: (node: NodeId) => boolean
-  }): Promise<void> {
+  async handOver(options: { readonly withinMs: number; readonly allowed?: (node: NodeId) => boolean }): Promise<void> {
     const { withinMs, allowed = () => true } = options
     const untilMs = this.#nowMs + withinMs
     const queue = [...this.#node.groups()].values()
@@ -119,9 +116,7 @@ export class LeaderTransfers {
    * first again. None where it does not lead.
    */
   targetOf(group: RaftGroup, allowed: (node: NodeId) => boolean): NodeId | undefined {
-    const able = group.voters
-      .map(({ nodeId }) => nodeId)
-      .filter((node) => allowed(node) && this.#canTake(group, node))
+    const able = group.voters.map(({ nodeId }) => nodeId).filter((node) => allowed(node) && this.#canTake(group, node))
     const next = able.find((node) => this.#declined.get(group)?.has(node) !== true)
     if (next === undefined) this.#declined.delete(group)
     return next ?? able[0]

@@ -14,8 +14,7 @@ import { at } from './testing/fake-log.ts'
 import { APPEND, LoneGroup } from './testing/lone-group.ts'
 
 const nodes = (...ids: number[]) => ids.map(asNodeId)
-const voters = (...ids: number[]) =>
-  nodes(...ids).map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
+const voters = (...ids: number[]) => nodes(...ids).map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
 const four = asNodeId(4)
 
 /** Node 4 is to replace node 3, and has been probed. */
@@ -37,9 +36,7 @@ test('R7: a learner at the same position as the voters does not share their unco
   lone.write()
   lone.takeSent()
   lone.group.pump()
-  const batches = lone
-    .takeSent()
-    .map(({ to, message }) => [to, message.kind === 'append' && message.batches.length])
+  const batches = lone.takeSent().map(({ to, message }) => [to, message.kind === 'append' && message.batches.length])
   assert.deepEqual(batches, [
     [2, 1],
     [3, 2],
@@ -130,8 +127,7 @@ test('a directory below the feature level defers a configuration, and raises its
 })
 
 test('min.insync.replicas counts in each set, and a complete set satisfies any minimum', () => {
-  const count = (joint: VoterSet, ...inSync: number[]) =>
-    inSyncCountOf(joint, (node) => inSync.includes(node))
+  const count = (joint: VoterSet, ...inSync: number[]) => inSyncCountOf(joint, (node) => inSync.includes(node))
   assert.equal(count(new VoterSet(voters(1, 2, 3), voters(1, 2, 4)), 1, 3), 1)
   assert.equal(count(new VoterSet(voters(1), voters(1, 2, 3)), 1, 2), 2)
 })
@@ -170,11 +166,7 @@ test('partitions take turns within the window, which shrinks while producers wri
 })
 
 test('accepted loss takes the voters from the longest log', () => {
-  const state = (
-    epoch: number,
-    offset: number,
-    more: Partial<ReplicaReport> = {},
-  ): ReplicaReport => ({
+  const state = (epoch: number, offset: number, more: Partial<ReplicaReport> = {}): ReplicaReport => ({
     ...{ term: asLeaderEpoch(9), suspect: false, led: false, end: at(epoch, offset), torso: false },
     ...more,
   })
@@ -182,19 +174,11 @@ test('accepted loss takes the voters from the longest log', () => {
   const recorded = { epoch: asLeaderEpoch(5), voters: voters(4, 5, 6) }
   const judged = (holders: number[], states: Record<number, ReplicaReport>) => {
     const map = new Map(Object.entries(states).map(([id, one]) => [asNodeId(Number(id)), one]))
-    const { verdict, reconfigure } = judgeGroup(map, {
-      initial: nodes(1, 2, 3),
-      recorded,
-      holders: nodes(...holders),
-    })
+    const { verdict, reconfigure } = judgeGroup(map, { initial: nodes(1, 2, 3), recorded, holders: nodes(...holders) })
     return [verdict.kind, 'clear' in verdict ? verdict.clear : [], reconfigure]
   }
   const moved = { sets: [nodes(4, 5, 7)] }
-  assert.deepEqual(judged([4, 5, 6], { 4: lost, 5: lost, 6: lost, 7: state(8, 3, moved) }), [
-    'lost',
-    [4],
-    undefined,
-  ])
+  assert.deepEqual(judged([4, 5, 6], { 4: lost, 5: lost, 6: lost, 7: state(8, 3, moved) }), ['lost', [4], undefined])
   assert.deepEqual(judged([4, 5, 6], { 4: lost, 5: lost, 6: state(2, 3) }), [
     'lost',
     [4, 6],

@@ -10,8 +10,7 @@ import { type SimMember, SimGroup } from './testing/sim-members.ts'
 /** Goes straight to a segment, which is full then. */
 const LARGE = 70_000
 
-const names = (count: number, prefix = 'r'): string[] =>
-  Array.from({ length: count }, (_, i) => `${prefix}${i}`)
+const names = (count: number, prefix = 'r'): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
 
 async function started(seed: number): Promise<{ group: SimGroup; simulation: Simulation }> {
   const simulation = new Simulation(seed)
@@ -20,10 +19,7 @@ async function started(seed: number): Promise<{ group: SimGroup; simulation: Sim
   return { group, simulation }
 }
 
-const startsOf = ({ group }: SimMember): number[] => [
-  group!.stored.logStart,
-  group!.stored.localStart,
-]
+const startsOf = ({ group }: SimMember): number[] => [group!.stored.logStart, group!.stored.localStart]
 
 /** The leader's sealed segments go from its disk. Returns where its bytes begin then. */
 async function release(simulation: Simulation, { group }: SimMember): Promise<number> {
@@ -69,10 +65,7 @@ test('R5: damage below where the leader begins goes; damage across it is healed 
     await simulation.run({ untilMs: simulation.nowMs + 500 })
     const begin = await release(simulation, leader)
     const segments = hurt.group!.stored.segments()
-    const target =
-      damaged === 'below'
-        ? segments[0]!
-        : segments.findLast(({ baseOffset }) => baseOffset < begin)!
+    const target = damaged === 'below' ? segments[0]! : segments.findLast(({ baseOffset }) => baseOffset < begin)!
     hurt.kill()
     const file = `/data/logs/group-0.1/${String(target.baseOffset).padStart(20, '0')}.log`
     const { disk } = hurt.host.boot()

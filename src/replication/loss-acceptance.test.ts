@@ -3,14 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  asLeaderEpoch,
-  asLogId,
-  asNodeId,
-  asOffset,
-  type NodeId,
-  type Offset,
-} from '../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset, type NodeId, type Offset } from '../base/brand.ts'
 import { Prng } from '../env/sim/prng.ts'
 import { CallError, type CallHandler } from '../cluster/rpc.ts'
 import type { RaftGroup } from './group.ts'
@@ -97,19 +90,13 @@ class Nodes {
   }
 
   async #call(
-    {
-      from,
-      to,
-      method,
-      withinMs,
-    }: Record<'from' | 'to', NodeId> & Record<'method' | 'withinMs', number>,
+    { from, to, method, withinMs }: Record<'from' | 'to', NodeId> & Record<'method' | 'withinMs', number>,
     body: Uint8Array,
   ): Promise<Uint8Array> {
     await this.#wait()
     if (from === to) throw new CallError('no node is connected with itself')
     if (this.silent.has(to)) this.waitedMs = Math.max(this.waitedMs, withinMs)
-    if (this.silent.has(to) || (this.late && this.#chance.chance(0.1)))
-      throw new CallError('silent')
+    if (this.silent.has(to) || (this.late && this.#chance.chance(0.1))) throw new CallError('silent')
     const answer = await this.#handlers.get(`${to} ${method}`)!(from, body)
     await this.#wait()
     if (method === CallMethod.ACCEPT_LOSS && withinMs < WRITE_MS) throw new CallError('too late')

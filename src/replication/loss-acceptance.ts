@@ -11,13 +11,7 @@ import type { Random } from '../env/env.ts'
 import { CallError, type Rpc } from '../cluster/rpc.ts'
 import type { Formation } from '../cluster/formation.ts'
 import type { RaftGroup } from './group.ts'
-import {
-  type GroupVerdict,
-  judgeGroup,
-  type Judgement,
-  type KnownVoters,
-  type ReplicaReport,
-} from './loss-verdicts.ts'
+import { type GroupVerdict, judgeGroup, type Judgement, type KnownVoters, type ReplicaReport } from './loss-verdicts.ts'
 import { CallMethod } from '../cluster/methods.ts'
 
 /** From memory. */
@@ -125,9 +119,7 @@ export class LossAcceptance {
       if (verdict.kind !== 'lost') continue
       for (const node of verdict.clear) {
         const order = orders.get(node) ?? []
-        order.push(
-          node === reconfigure?.node ? [id, verdict.term, reconfigure.voters] : [id, verdict.term],
-        )
+        order.push(node === reconfigure?.node ? [id, verdict.term, reconfigure.voters] : [id, verdict.term])
         orders.set(node, order)
       }
     }
@@ -143,10 +135,7 @@ export class LossAcceptance {
   /** Each node about its replicas of the groups, in their order. */
   async #ask(groups: Groups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
     const asked = this.nodes.map(async (node) => {
-      const question: Question = {
-        groups: groupsOn(node, groups),
-        ...(number === undefined ? {} : { number }),
-      }
+      const question: Question = { groups: groupsOn(node, groups), ...(number === undefined ? {} : { number }) }
       return [node, await this.#call<Answer>(node, CallMethod.LOSSES, question)] as const
     })
     return new Map(await Promise.all(asked))
@@ -164,9 +153,7 @@ export class LossAcceptance {
 
   async #obey({ number, clear }: Order): Promise<readonly LogId[]> {
     if (number !== this.#number) return []
-    const done = clear.filter(
-      ([id, term, voters]) => this.#options.groupOf(id)?.acceptLoss(term, voters) === true,
-    )
+    const done = clear.filter(([id, term, voters]) => this.#options.groupOf(id)?.acceptLoss(term, voters) === true)
     await this.#options.flush()
     return done.map(([id]) => id)
   }
@@ -195,9 +182,7 @@ const knownOf = (voters: readonly NodeId[] | KnownVoters): KnownVoters =>
   'holders' in voters ? voters : { initial: voters, recorded: undefined, holders: voters }
 
 function groupsOn(node: NodeId, groups: Groups): readonly LogId[] {
-  return [...groups].flatMap(([id, voters]) =>
-    'holders' in voters || voters.includes(node) ? [id] : [],
-  )
+  return [...groups].flatMap(([id, voters]) => ('holders' in voters || voters.includes(node) ? [id] : []))
 }
 
 function lookedOf(groups: Groups, answers: ReadonlyMap<NodeId, Answer | undefined>): Looked {

@@ -45,9 +45,7 @@ export function judgeGroup(
   const heard = [...states].flatMap(([node, state]) => (state ? [{ node, ...state }] : []))
   const longestFirst = heard.toSorted((a, b) => comparePositions(b.end, a.end))
   const isOutdated = recorded !== undefined && (longestFirst[0]?.end.epoch ?? -1) < recorded.epoch
-  const sets = isOutdated
-    ? [recorded.voters.map(({ nodeId }) => nodeId)]
-    : (longestFirst[0]?.sets ?? [initial])
+  const sets = isOutdated ? [recorded.voters.map(({ nodeId }) => nodeId)] : (longestFirst[0]?.sets ?? [initial])
   const statesOf = (nodes: readonly NodeId[]) => new Map(nodes.map((id) => [id, states.get(id)]))
   const voters = sets.flat()
   const replicas = statesOf([...voters, ...holders])

@@ -9,9 +9,7 @@ import { LostGroups } from './lost-groups.ts'
 import { FakeLog } from './testing/fake-log.ts'
 
 /** Groups by name: all voters, and those of them whose replicas are suspects. */
-type Groups = Readonly<
-  Record<string, readonly [voters: readonly number[], suspects: readonly number[]]>
->
+type Groups = Readonly<Record<string, readonly [voters: readonly number[], suspects: readonly number[]]>>
 
 /** As node 1 sees it. `failing`: what calls to these nodes fail with. */
 async function lostIn(groups: Groups, failing: ReadonlyMap<number, Error> = new Map()) {

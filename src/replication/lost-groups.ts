@@ -25,9 +25,7 @@ export class LostGroups {
     this.#options = options
     options.calls.handle(CallMethod.SUSPECTS, (_from, body) => {
       const ids = decode(body)
-      return Promise.resolve(
-        encode(ids.filter((id) => options.store.get(id)?.hardState.suspect === true)),
-      )
+      return Promise.resolve(encode(ids.filter((id) => options.store.get(id)?.hardState.suspect === true)))
     })
   }
 
@@ -51,9 +49,7 @@ export class LostGroups {
       return [node, new Set(await this.#ask(node, shared))] as const
     })
     const suspectsOf = new Map(await Promise.all(asked))
-    const lost = groups.filter(
-      ({ id, voters }) => !voters.hasQuorum((node) => suspectsOf.get(node)?.has(id) === false),
-    )
+    const lost = groups.filter(({ id, voters }) => !voters.hasQuorum((node) => suspectsOf.get(node)?.has(id) === false))
     return new Set(lost.map(({ id }) => id))
   }
 

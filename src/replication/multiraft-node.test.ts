@@ -58,13 +58,7 @@ test('R6: a node with another directory is another replica: what it says of a gr
 
 test('a group that is not here yet is asked for again once it is', async () => {
   const cluster = await ScriptedCluster.start()
-  const append = {
-    kind: 'append',
-    term: term(1),
-    prev: at(-1, 0),
-    starts: [],
-    batches: [],
-  } as const
+  const append = { kind: 'append', term: term(1), prev: at(-1, 0), starts: [], batches: [] } as const
   const rest = { commit: at(-1, 0), logStart: asOffset(0), probe: true, round: 0 }
   cluster.peer(2).say(GROUP, { ...append, ...rest })
   await cluster.until(() => cluster.peer(2).count('deferred') === 1)
@@ -124,10 +118,7 @@ test('a peer that asked is told of a group when that is durable, not before', as
   cluster.host.stallDisk(500)
   const opened = follow(cluster.opening())
   await cluster.pass(400)
-  assert.deepEqual(
-    [opened.value, cluster.peer(2).frames.includes(FrameKind.GROUP_HERE)],
-    [undefined, false],
-  )
+  assert.deepEqual([opened.value, cluster.peer(2).frames.includes(FrameKind.GROUP_HERE)], [undefined, false])
   await cluster.until(() => cluster.peer(2).frames.includes(FrameKind.GROUP_HERE))
 })
 
@@ -362,11 +353,7 @@ test('a damaged replica is healed from its leader', async () => {
 test('frames are batched only at the feature level, and only for a peer whose build has it', async (t) => {
   const { node, store, simulation } = await ScriptedCluster.start()
   const batchesFor = (peer: typeof two) => node.addEntry(peer, 'control', 0) !== undefined
-  t.mock.method(
-    node,
-    'knowsLevel',
-    (peer: number, level: number) => peer === 2 || level < Level.BATCHED_FRAMES,
-  )
+  t.mock.method(node, 'knowsLevel', (peer: number, level: number) => peer === 2 || level < Level.BATCHED_FRAMES)
   await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES - 1))
   assert.deepEqual([two, three].map(batchesFor), [false, false])
   await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES))
@@ -420,9 +407,7 @@ test('many groups begin their elections in turns, so that heartbeats come throug
   await cluster.until(() => cluster.node.cluster.bootIdOf(two) === undefined)
   cluster.peer(2).messages.length = 0
   cluster.simulation.network.heal()
-  await cluster.until(
-    () => new Set(cluster.peer(2).messages.map(({ group }) => group)).size === 150,
-  )
+  await cluster.until(() => new Set(cluster.peer(2).messages.map(({ group }) => group)).size === 150)
   const latest = cluster.peer(2).messages.toReversed()
   const firsts = new Map(latest.map(({ group, atMs }) => [group, atMs]))
   const times = [...firsts.values()].toSorted((a, b) => a - b)

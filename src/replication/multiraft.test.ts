@@ -9,18 +9,14 @@ import { removeTombstones, SimGroup } from './testing/sim-members.ts'
 
 const SEEDS = [1, 2, 3]
 
-async function started(
-  seed: number,
-  count = 3,
-): Promise<{ group: SimGroup; simulation: Simulation }> {
+async function started(seed: number, count = 3): Promise<{ group: SimGroup; simulation: Simulation }> {
   const simulation = new Simulation(seed)
   const group = new SimGroup(simulation, count)
   await group.start()
   return { group, simulation }
 }
 
-const names = (count: number, prefix = 'r'): string[] =>
-  Array.from({ length: count }, (_, i) => `${prefix}${i}`)
+const names = (count: number, prefix = 'r'): string[] => Array.from({ length: count }, (_, i) => `${prefix}${i}`)
 
 for (const seed of SEEDS) {
   test(`the leader is killed, then loses its power: nothing committed is lost (seed ${seed})`, async () => {
@@ -35,9 +31,7 @@ for (const seed of SEEDS) {
       leader.append(`${mode}unknown`)
       if (mode !== 'cut') leader.kill()
       if (mode !== 'kill') leader.powerCut()
-      await group.until('another leader', () =>
-        group.members.some((member) => member !== leader && member.leads),
-      )
+      await group.until('another leader', () => group.members.some((member) => member !== leader && member.leads))
       await group.commit(`${mode}after`)
       said.push(`${mode}after`)
       await group.restart(leader)
@@ -105,9 +99,7 @@ test('damaged bytes are fetched from the leader again, and a damaged leader hand
   for (const text of names(6)) await group.commit(text, 80_000)
   await group.allHold(names(6))
   // A bit that is flipped in a file which does not count yet is no damage.
-  await group.until('durable', () =>
-    group.members.every((one) => one.group!.stored.durable.offset === 6),
-  )
+  await group.until('durable', () => group.members.every((one) => one.group!.stored.durable.offset === 6))
   const leader = await group.leader()
   const follower = group.members.find((member) => member !== leader)!
   for (const member of [follower, leader]) {

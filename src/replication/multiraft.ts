@@ -126,10 +126,7 @@ export class MultiRaft implements GroupNode {
       ...{ env, calls, grantsCredit: knowsMembership },
       failed: (what, error) => this.failed(what, error),
     })
-    this.remoteStarts = new RemoteStarts({
-      calls,
-      verify: (id, range) => this.#groups.get(id)?.verifyRemote(range),
-    })
+    this.remoteStarts = new RemoteStarts({ calls, verify: (id, range) => this.#groups.get(id)?.verifyRemote(range) })
     this.catchUps = new CatchUps({
       calls,
       peers: () => cluster.peers.filter((peer) => this.isUp(peer) && knowsMembership(peer)),
@@ -231,13 +228,7 @@ export class MultiRaft implements GroupNode {
       own === undefined || own.directoryId === this.store.directoryId,
       () => `${id}: this node's directory is not a voter`,
     )
-    const group: RaftGroup = new RaftGroup({
-      node: this,
-      stored,
-      descriptor,
-      listenerOf,
-      commitMayWait,
-    })
+    const group: RaftGroup = new RaftGroup({ node: this, stored, descriptor, listenerOf, commitMayWait })
     this.#groups.set(id, group)
     this.#index.add(group)
     if (!this.cluster.fit) group.setFit(false)
@@ -251,9 +242,7 @@ export class MultiRaft implements GroupNode {
   /** Law R7: an earlier replica may have been removed from this directory, and its tombstone lost. */
   #create({ id, directory, config, descriptor, recordedEpoch: epoch }: GroupSpec): StoredLog {
     const tombstone =
-      epoch === undefined
-        ? undefined
-        : { ...tombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
+      epoch === undefined ? undefined : { ...tombstoneOf({ self: this.nodeId, epoch }), suspect: this.store.suspect }
     const encoded = encodeDescriptor(descriptor)
     return this.store.create(id, { directory, config, descriptor: encoded, tombstone })
   }

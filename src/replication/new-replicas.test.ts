@@ -11,8 +11,7 @@ test('R5: a new replica goes to nodes that are up and whole, as they say themsel
   await group.start()
   const [one, two, three] = group.members
   assert.ok(one !== undefined && two !== undefined && three !== undefined)
-  const taking = (): number[] =>
-    [1, 2, 3].filter((id) => one.node!.cluster.takesReplicas(asNodeId(id)) === true)
+  const taking = (): number[] => [1, 2, 3].filter((id) => one.node!.cluster.takesReplicas(asNodeId(id)) === true)
   await group.until('all have said so', () => taking().length === 3)
   Object.defineProperty(two.store, 'suspect', { value: true })
   await group.until('it has said so', () => taking().length === 2)

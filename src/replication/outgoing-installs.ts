@@ -63,8 +63,7 @@ export class OutgoingInstalls {
     if (sending.found === undefined) return false
     const { snapshot } = sending.found
     const { node, stored, defer } = this.#options
-    const hasTransactions =
-      snapshot !== undefined && isTransactionalSnapshot(stored, snapshot.bytes)
+    const hasTransactions = snapshot !== undefined && isTransactionalSnapshot(stored, snapshot.bytes)
     if (hasTransactions && !node.knowsLevel(to, Level.TRANSACTIONS)) {
       this.forget(to)
       defer(to)
@@ -134,17 +133,9 @@ export class OutgoingInstalls {
     const { term } = raft
     const from = sending.sentBytes
     const piece = snapshot?.bytes.subarray(from, from + PIECE_BYTES)
-    const part =
-      snapshot === undefined
-        ? undefined
-        : { at: snapshot.at, totalBytes: snapshot.bytes.length, from }
+    const part = snapshot === undefined ? undefined : { at: snapshot.at, totalBytes: snapshot.bytes.length, from }
     const writer = node.groupFrame()
-    encodeGroupMessage(
-      writer,
-      group,
-      { ...sending.plan, term, snapshot: part },
-      piece === undefined ? [] : [piece],
-    )
+    encodeGroupMessage(writer, group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
     if (!node.send(to, 'data', writer.finish())) return false
     sending.sentBytes += piece?.length ?? 0
     return true

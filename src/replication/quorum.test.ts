@@ -33,8 +33,7 @@ class Node {
         },
       },
       get: (id) => (id === group.group.id ? group.group : undefined),
-      leaderOf: () =>
-        this.leader === undefined ? undefined : { nodeId: this.leader, epoch: group.raft.term },
+      leaderOf: () => (this.leader === undefined ? undefined : { nodeId: this.leader, epoch: group.raft.term }),
     })
   }
 

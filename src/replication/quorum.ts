@@ -92,8 +92,7 @@ export class QuorumDescriptions {
       logEnd,
       // Heartbeats of the node stand for all of its groups.
       lastHeardMs: progress?.follows === true ? nowMs : -1,
-      caughtUpMs:
-        caughtUpMs === undefined ? -1 : nowMs - Math.round(clock.monotonicMs() - caughtUpMs),
+      caughtUpMs: caughtUpMs === undefined ? -1 : nowMs - Math.round(clock.monotonicMs() - caughtUpMs),
     }
   }
 }

@@ -44,9 +44,7 @@ test('one that has said nothing in this epoch may hold all that came before it',
 
 test('suspect replicas are counted', () => {
   const [whole, suspect] = [new LoneGroup(), new LoneGroup({ suspect: true })]
-  assert.deepEqual(read(SUSPECT, [suspect.group, whole.group, suspect.group]), [
-    { labels: [], value: 2 },
-  ])
+  assert.deepEqual(read(SUSPECT, [suspect.group, whole.group, suspect.group]), [{ labels: [], value: 2 }])
 })
 
 test('of many groups no more than 500 are looked at before others have their turn', () => {

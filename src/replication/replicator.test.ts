@@ -131,10 +131,7 @@ test('what was on its way when a follower had to begin anew takes no room any mo
     for (const { message } of messages) {
       assert.ok(message.kind === 'append')
       const { prev, starts, batches } = message
-      held = {
-        epoch: starts.at(-1)?.epoch ?? prev.epoch,
-        offset: batches.at(-1)?.nextOffset ?? prev.offset,
-      }
+      held = { epoch: starts.at(-1)?.epoch ?? prev.epoch, offset: batches.at(-1)?.nextOffset ?? prev.offset }
     }
   }
   assert.deepEqual(held, group.raft.end)
@@ -363,9 +360,7 @@ function withNewCommit(commitMayWait: boolean): LoneGroup {
 }
 
 const commitsSent = (group: LoneGroup): number[] =>
-  group
-    .takeSent()
-    .flatMap(({ message }) => (message.kind === 'append' ? message.commit.offset : []))
+  group.takeSent().flatMap(({ message }) => (message.kind === 'append' ? message.commit.offset : []))
 
 test('a commit is told at once, unless it may wait: then later, or with the next records', () => {
   const urgent = withNewCommit(false)

@@ -11,19 +11,13 @@ export function assertConsistent(
   committed: Position | undefined,
 ): void {
   if (comparePositions(end, raft.end) !== 0) {
-    throw new AssertionError(
-      `${id}: storage ends at ${end.offset}, consensus at ${raft.end.offset}`,
-    )
+    throw new AssertionError(`${id}: storage ends at ${end.offset}, consensus at ${raft.end.offset}`)
   }
   // Law R2: nothing is sent in a term that storage does not know.
   if (hardState.term !== raft.term) {
-    throw new AssertionError(
-      `${id}: storage is in term ${hardState.term}, consensus in ${raft.term}`,
-    )
+    throw new AssertionError(`${id}: storage is in term ${hardState.term}, consensus in ${raft.term}`)
   }
   if (committed !== undefined && comparePositions(committed, end) > 0) {
-    throw new AssertionError(
-      `${id}: committed up to ${committed.offset}, and the log ends at ${end.offset}`,
-    )
+    throw new AssertionError(`${id}: committed up to ${committed.offset}, and the log ends at ${end.offset}`)
   }
 }

@@ -9,10 +9,7 @@ import { damageRefusal, isWhole } from './suspect-replicas.ts'
 import { FakeLog } from './testing/fake-log.ts'
 
 function descriptorOf(voters: number): Uint8Array {
-  const all = Array.from({ length: voters }, (_, i) => ({
-    nodeId: asNodeId(i + 1),
-    directoryId: 'd',
-  }))
+  const all = Array.from({ length: voters }, (_, i) => ({ nodeId: asNodeId(i + 1), directoryId: 'd' }))
   return encodeDescriptor({ voters: all })
 }
 

@@ -17,9 +17,7 @@ export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): 
       : 'in a two-node cluster a node cannot recover its data from the other node, which may lack ' +
           'records that this one acknowledged. Restore the directory from a copy'
   }
-  const alone = logs.filter(
-    ({ descriptor, voters }) => sizeOf(voters ?? initialVoters(descriptor)) === 1,
-  )
+  const alone = logs.filter(({ descriptor, voters }) => sizeOf(voters ?? initialVoters(descriptor)) === 1)
   if (alone.length === 0) return undefined
   const only = [...new Set(alone.map(({ directory }) => directory.replace(/\.\d+$/, '')))]
   const named = only.slice(0, 5)
@@ -54,8 +52,7 @@ export function isWhole(store: Pick<Store, 'logs' | 'suspect'>): boolean {
 }
 
 /** Nobody can vouch for what such a replica has promised: it stays a suspect. */
-export const isOfFew = (log: StoredLog): boolean =>
-  !isBehind(log) && sizeOf(votersOf(log)) < VOTERS_MIN
+export const isOfFew = (log: StoredLog): boolean => !isBehind(log) && sizeOf(votersOf(log)) < VOTERS_MIN
 
 /** A log below its floor shows an outdated configuration. */
 const isBehind = ({ end, hardState: { floor } }: StoredLog): boolean =>

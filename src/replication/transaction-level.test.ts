@@ -11,8 +11,7 @@ import { LoneGroup } from './testing/lone-group.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
 
 const term = asLeaderEpoch(2)
-const marker = () =>
-  buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
+const marker = () => buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
 
 test('a directory below the level defers them', () => {
   for (const level of [Level.TRANSACTIONS - 1, Level.TRANSACTIONS]) {
@@ -28,9 +27,7 @@ test('a directory below the level defers them', () => {
       ...{ keep: at(2, 50), tombstonesRemovedBelow: none },
       snapshot: { at: at(2, 45), totalBytes: 1, from: 0 },
     }
-    group.receive(2, { kind: 'install', ...install }, [
-      Uint8Array.of(TRANSACTIONAL_SNAPSHOT_VERSION),
-    ])
+    group.receive(2, { kind: 'install', ...install }, [Uint8Array.of(TRANSACTIONAL_SNAPSHOT_VERSION)])
     assert.equal(group.takeKinds().includes('deferred to 2'), level < Level.TRANSACTIONS)
   }
 })

@@ -9,10 +9,7 @@ import type { WireBatch } from './group-codec.ts'
 export const TRANSACTIONAL_SNAPSHOT_VERSION = 3
 
 /** `head`: the snapshot, or its first piece. Only the metadata log has snapshots of another kind. */
-export function isTransactionalSnapshot(
-  { priority }: Pick<StoredLog, 'priority'>,
-  head: Uint8Array,
-): boolean {
+export function isTransactionalSnapshot({ priority }: Pick<StoredLog, 'priority'>, head: Uint8Array): boolean {
   return priority !== 'metadata' && head[0] === TRANSACTIONAL_SNAPSHOT_VERSION
 }
 

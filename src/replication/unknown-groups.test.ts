@@ -55,8 +55,7 @@ test('other messages are none of a group that is not here', () => {
 
 test('of many thousands of groups the oldest are forgotten, and each leader is told to wait', () => {
   const told = new Told()
-  for (let i = 0; i <= 20_000; i++)
-    told.groups.onMessage(two, asLogId(`g${i}`), { kind: 'append', term })
+  for (let i = 0; i <= 20_000; i++) told.groups.onMessage(two, asLogId(`g${i}`), { kind: 'append', term })
   assert.equal(told.take().length, 20_001)
   told.groups.onMessage(asNodeId(3), asLogId('g20000'), { kind: 'pre-vote', term })
   for (const group of ['g0', 'g1', 'g20000']) told.groups.opened(asLogId(group))

@@ -109,9 +109,7 @@ test('commits that wait are told together within a tenth of a second, but not of
   const time = new ManualTimers()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
-  const [first, second, shut] = ['first', 'second', 'shut'].map(
-    (name) => new Group(name, Infinity, trace),
-  )
+  const [first, second, shut] = ['first', 'second', 'shut'].map((name) => new Group(name, Infinity, trace))
   wakeups.commitWaits(first!)
   await time.pass(49)
   for (const group of [first!, second!, shut!]) wakeups.commitWaits(group)

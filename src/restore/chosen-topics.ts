@@ -50,8 +50,7 @@ export function chooseTopics(
         name: renames.get(name) ?? name,
         ...{ formerName: name, formerId: id, formerReplicationFactor: former },
         partitions: partitions.length,
-        replicationFactor:
-          (isInternal ? undefined : choice.replicationFactor) ?? Math.min(nodes, fitted),
+        replicationFactor: (isInternal ? undefined : choice.replicationFactor) ?? Math.min(nodes, fitted),
         configs: {
           ...Object.fromEntries(configs),
           ...(isInternal ? {} : topicConfigs),
@@ -62,9 +61,7 @@ export function chooseTopics(
     })
   const found = new Set(chosen.map(({ formerName }) => formerName))
   const problems = [
-    ...[...(wanted ?? [])].flatMap((name) =>
-      found.has(name) ? [] : [`the backup has no topic ${name}`],
-    ),
+    ...[...(wanted ?? [])].flatMap((name) => (found.has(name) ? [] : [`the backup has no topic ${name}`])),
     ...[...renames.keys()].flatMap((name) =>
       found.has(name) ? [] : [`--rename: ${name} is not among the topics to restore`],
     ),
@@ -75,16 +72,14 @@ export function chooseTopics(
   return { chosen, problems }
 }
 
-export const withConfigs = (
-  topic: ChosenTopic,
-  configs: Readonly<Record<string, string>>,
-): ChosenTopic => ({ ...topic, configs: { ...topic.configs, ...configs } })
+export const withConfigs = (topic: ChosenTopic, configs: Readonly<Record<string, string>>): ChosenTopic => ({
+  ...topic,
+  configs: { ...topic.configs, ...configs },
+})
 
 /** The same topic without tiered storage; undefined: it does not use it. */
 export function withoutTiering(topic: ChosenTopic): ChosenTopic | undefined {
   const entries = Object.entries(topic.configs)
   const kept = entries.filter(([name]) => !name.startsWith('remote.'))
-  return kept.length === entries.length
-    ? undefined
-    : { ...topic, configs: Object.fromEntries(kept) }
+  return kept.length === entries.length ? undefined : { ...topic, configs: Object.fromEntries(kept) }
 }

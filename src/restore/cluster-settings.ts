@@ -26,10 +26,7 @@ export interface RestoredSettings {
   readonly leftOut: readonly string[]
 }
 
-type Settings = Pick<
-  MetadataState,
-  'users' | 'accessRules' | 'clientQuotas' | 'brokerConfigs' | 'delegationTokens'
->
+type Settings = Pick<MetadataState, 'users' | 'accessRules' | 'clientQuotas' | 'brokerConfigs' | 'delegationTokens'>
 
 /** Broker configs that are the defaults of topic configs. */
 const TOPIC_DEFAULTS: ReadonlySet<string> = new Set(
@@ -47,8 +44,7 @@ export async function restoreConfigs(
   const leftOut: string[] = []
   const configs = await restoreDefaults(cluster, { ...settings, isInUse }, leftOut)
   const ofNodes = [...settings.brokerConfigs.keys()].filter((name) => name !== '')
-  if (ofNodes.length > 0)
-    leftOut.push(`dynamic configs of individual nodes (${ofNodes.join(', ')})`)
+  if (ofNodes.length > 0) leftOut.push(`dynamic configs of individual nodes (${ofNodes.join(', ')})`)
   return { configs, leftOut }
 }
 
@@ -70,10 +66,7 @@ export async function restoreAccess(
     return undefined
   })
   // A missing ACL may be one that denies.
-  const users =
-    accessRules === undefined
-      ? 0
-      : await restoreUsers(cluster, settings.users, { leftOut, failures })
+  const users = accessRules === undefined ? 0 : await restoreUsers(cluster, settings.users, { leftOut, failures })
   if (settings.delegationTokens.size > 0) leftOut.push('delegation tokens')
   return { users, accessRules: accessRules ?? 0, quotas, configs: before.configs, leftOut }
 }
@@ -135,11 +128,7 @@ async function restoreUsers(
   return count
 }
 
-async function restoreRules(
-  cluster: Cluster,
-  { accessRules }: Settings,
-  leftOut: string[],
-): Promise<number> {
+async function restoreRules(cluster: Cluster, { accessRules }: Settings, leftOut: string[]): Promise<number> {
   const rules = [...accessRules]
   if (rules.length === 0) return 0
   try {
@@ -158,9 +147,7 @@ async function restoreQuotas(
   { leftOut, failures }: Notes,
 ): Promise<number> {
   if (clientQuotas.size === 0) return 0
-  const there = new Map(
-    (await listQuotas(cluster)).map(({ entity, values }) => [quotaEntityKey(entity), values]),
-  )
+  const there = new Map((await listQuotas(cluster)).map(({ entity, values }) => [quotaEntityKey(entity), values]))
   let count = 0
   await sideBySide(clientQuotas, async ([key, { entity, values }]) => {
     const own = there.get(key)

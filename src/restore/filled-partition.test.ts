@@ -48,10 +48,7 @@ function partitionOf(
 }
 
 /** Sends everything, so many bytes at a time; returns the batches with records, as `first-last`. */
-function sendAll(
-  partition: FilledPartition,
-  bytesMax: number,
-): { sent: string[]; batches: number } {
+function sendAll(partition: FilledPartition, bytesMax: number): { sent: string[]; batches: number } {
   const sent: string[] = []
   let batches = 0
   for (let next = 0; !partition.isFull;) {
@@ -74,9 +71,7 @@ function sendAll(
 const records = (from: number, to: number): Uint8Array => pieceOf(from, to).batches
 
 test('gaps are filled, whatever batches there are and however little is sent at once', () => {
-  const lengths = fc.array(fc.record({ gap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }), {
-    maxLength: 12,
-  })
+  const lengths = fc.array(fc.record({ gap: fc.nat(3), count: fc.integer({ min: 1, max: 4 }) }), { maxLength: 12 })
   fc.assert(
     fc.property(lengths, fc.nat(2), fc.integer({ min: 1, max: 500 }), (given, tail, bytesMax) => {
       let next = 0
@@ -99,10 +94,7 @@ test('a log that began far above 0 takes few batches up to there', () => {
   const { sent, batches } = sendAll(partitionOf([piece], { logStart: start }), 10_000)
   assert.deepEqual(sent, [`${start}-${start + 2}`])
   assert.ok(batches < 1100, `${batches}`)
-  assert.deepEqual(sendAll(partitionOf([], { logStart: 7, next: 7 }), 100), {
-    sent: [],
-    batches: 1,
-  })
+  assert.deepEqual(sendAll(partitionOf([], { logStart: 7, next: 7 }), 100), { sent: [], batches: 1 })
 })
 
 test('what took the place of lost records is sent, and they are not', () => {

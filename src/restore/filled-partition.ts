@@ -24,11 +24,7 @@ export class FilledPartition {
   #needsWideTimestamps = false
 
   /** `level`: the feature level of the cluster. */
-  constructor(
-    of: { readonly topic: string; readonly partition: number },
-    pieces: Contents | undefined,
-    level: number,
-  ) {
+  constructor(of: { readonly topic: string; readonly partition: number }, pieces: Contents | undefined, level: number) {
     this.#level = level
     this.topic = of.topic
     this.partition = of.partition

@@ -74,11 +74,7 @@ export class FilledRound {
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
         const place = placeKey({ topicId: formerId, partition })
-        return new FilledPartition(
-          { topic: name, partition },
-          pieces.get(place),
-          this.#options.level,
-        )
+        return new FilledPartition({ topic: name, partition }, pieces.get(place), this.#options.level)
       })
       this.#topics.set(name, { name, formerId, partitions, left: count })
     }
@@ -130,11 +126,7 @@ export class FilledRound {
   }
 
   async #findEnds(partitions: readonly FilledPartition[]): Promise<void> {
-    const asked = partitions.map(({ topic, partition }) => ({
-      topic,
-      partition,
-      at: 'end' as const,
-    }))
+    const asked = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
     const ends = await findOffsets(this.#options.cluster, asked)
     for (const [i, partition] of partitions.entries()) partition.reached(ends[i]!.offset)
   }

@@ -40,9 +40,7 @@ export async function finishTopic(
   // What follows deletes records and overwrites offsets by topic name, so the name must still belong to this restore.
   const made = (await findMade(cluster, [name])).get(name)
   if (made !== undefined && (made.formerId !== formerId || !made.isRestoring)) {
-    throw new DifferentTopic(
-      `topic ${name} was re-created or lost its chronik.restoring config during the restore`,
-    )
+    throw new DifferentTopic(`topic ${name} was re-created or lost its chronik.restoring config during the restore`)
   }
   const begun = partitions.filter(({ logStart }) => logStart > 0)
   if (begun.length > 0) {
@@ -51,8 +49,7 @@ export async function finishTopic(
       begun.map(({ topic, partition, logStart: offset }) => ({ topic, partition, offset })),
     )
   }
-  const placesAt = (at: 'beginning' | 'end') =>
-    partitions.map(({ topic, partition }) => ({ topic, partition, at }))
+  const placesAt = (at: 'beginning' | 'end') => partitions.map(({ topic, partition }) => ({ topic, partition, at }))
   const starts = await findOffsets(cluster, placesAt('beginning'))
   const ends = await findOffsets(cluster, placesAt('end'))
   for (const [i, { partition, logStart, end }] of partitions.entries()) {

@@ -82,31 +82,28 @@ export class GroupPositions {
    */
   async restore(topic: string, ends: readonly number[]): Promise<void> {
     const errors: string[] = []
-    await sideBySide(
-      this.#byTopic.get(topic) ?? [],
-      async ({ group, isShareGroup, partitions }) => {
-        // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
-        // would reset the group.
-        const offsets = partitions.map(({ partition, offset, metadata }) => ({
-          ...{ topic, partition, metadata },
-          offset: Math.min(offset, ends[partition] ?? 0),
-        }))
-        const coordinator = this.#coordinators.get(group) ?? new Coordinator(this.#cluster, group)
-        this.#coordinators.set(group, coordinator)
-        try {
-          const { requestTimeoutMs } = this.#cluster
-          if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
-          else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
-          this.#restored.add(group)
-        } catch (error) {
-          // A coordinator that stayed unavailable would cost every further group the same time.
-          if (!(error instanceof KafkaError) || error.retriable) throw error
-          const reason = REFUSALS.get(error.code)
-          if (reason === undefined) errors.push(error.message)
-          else this.refused.set(group, reason)
-        }
-      },
-    )
+    await sideBySide(this.#byTopic.get(topic) ?? [], async ({ group, isShareGroup, partitions }) => {
+      // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
+      // would reset the group.
+      const offsets = partitions.map(({ partition, offset, metadata }) => ({
+        ...{ topic, partition, metadata },
+        offset: Math.min(offset, ends[partition] ?? 0),
+      }))
+      const coordinator = this.#coordinators.get(group) ?? new Coordinator(this.#cluster, group)
+      this.#coordinators.set(group, coordinator)
+      try {
+        const { requestTimeoutMs } = this.#cluster
+        if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)
+        else await commitOffsets(coordinator, group, offsets, NO_MEMBER, requestTimeoutMs)
+        this.#restored.add(group)
+      } catch (error) {
+        // A coordinator that stayed unavailable would cost every further group the same time.
+        if (!(error instanceof KafkaError) || error.retriable) throw error
+        const reason = REFUSALS.get(error.code)
+        if (reason === undefined) errors.push(error.message)
+        else this.refused.set(group, reason)
+      }
+    })
     if (errors.length === 0) return
     const more = errors.length > ERRORS_SHOWN ? [`and ${errors.length - ERRORS_SHOWN} more`] : []
     throw new TopicNotRestored([...errors.toSorted().slice(0, ERRORS_SHOWN), ...more].join('; '))

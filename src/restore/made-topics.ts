@@ -24,10 +24,7 @@ export interface MadeTopic {
 }
 
 /** By name, those that are there. Throws KafkaError, RequestError, as all here. */
-export async function findMade(
-  cluster: Cluster,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, MadeTopic>> {
+export async function findMade(cluster: Cluster, names: readonly string[]): Promise<ReadonlyMap<string, MadeTopic>> {
   const made = new Map<string, MadeTopic>()
   for (const some of pieces(names)) {
     const results = await atController(cluster, true, async (connection) => {
@@ -37,9 +34,7 @@ export async function findMade(
           configurationKeys: [RESTORED_FROM, RESTORING],
         })),
       }))
-      const found = response.results.filter(
-        (one) => one.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      )
+      const found = response.results.filter((one) => one.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       for (const { resourceName, errorCode, errorMessage } of found) {
         throwIfError(errorCode, `configuration of topic ${resourceName}`, errorMessage)
       }
@@ -131,10 +126,7 @@ export async function forgetOrigins(cluster: Cluster, names: readonly string[]):
   }
 }
 
-function* pieces<T>(
-  all: readonly T[],
-  partitionsOf: (one: T) => number = () => 0,
-): Generator<readonly T[]> {
+function* pieces<T>(all: readonly T[], partitionsOf: (one: T) => number = () => 0): Generator<readonly T[]> {
   let some: T[] = []
   let partitions = 0
   for (const one of all) {

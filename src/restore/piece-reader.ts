@@ -61,8 +61,7 @@ export class PieceReader {
       onTaken(partition)
     }
     for (const [partition, count] of left) if (count === 0) end(partition)
-    const reads: { readonly range: readonly WantedPiece[]; readonly bytes: Promise<Uint8Array> }[] =
-      []
+    const reads: { readonly range: readonly WantedPiece[]; readonly bytes: Promise<Uint8Array> }[] = []
     const give = async (): Promise<void> => {
       const { range, bytes } = reads.shift()!
       const content = await bytes.catch((error: unknown) => {
@@ -119,9 +118,7 @@ function checked(content: Uint8Array, piece: PlacedPiece, start: number): Uint8A
 function* rangesOf(partitions: readonly FilledPartition[]): Generator<readonly WantedPiece[]> {
   const wanted = partitions
     .flatMap((partition) => partition.missing.map((piece) => ({ piece, partition })))
-    .toSorted(({ piece: a }, { piece: b }) =>
-      a.object === b.object ? a.at - b.at : a.object < b.object ? -1 : 1,
-    )
+    .toSorted(({ piece: a }, { piece: b }) => (a.object === b.object ? a.at - b.at : a.object < b.object ? -1 : 1))
   let range: WantedPiece[] = []
   for (const one of wanted) {
     const [first, last] = [range[0]?.piece, range.at(-1)?.piece]

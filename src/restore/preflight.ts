@@ -16,9 +16,7 @@ import type { RestoreFailure } from './restore-failures.ts'
 /** Throws KafkaError, RequestError. */
 export function authorizationProblems(cluster: Cluster): Promise<readonly string[]> {
   return atController(cluster, true, async (connection) => {
-    const response = await connection.request(describeCluster, () => ({
-      includeClusterAuthorizedOperations: true,
-    }))
+    const response = await connection.request(describeCluster, () => ({ includeClusterAuthorizedOperations: true }))
     throwIfError(response.errorCode, 'describing the cluster', response.errorMessage)
     if ((response.clusterAuthorizedOperations & (1 << AclOperation.alter)) !== 0) return []
     return ['a restore needs the Alter ACL on the cluster: run it as one of the super.users']
@@ -44,13 +42,9 @@ export async function limitProblems(
     const name = `chronik.${what}.max`
     const own = configs.find((config) => config.name === name)
     const isDynamic = own?.source === 'default of all nodes' || own?.source === 'node'
-    const max = Number(
-      (isDynamic ? undefined : restoredConfigs?.get(name)) ?? own?.value ?? Infinity,
-    )
+    const max = Number((isDynamic ? undefined : restoredConfigs?.get(name)) ?? own?.value ?? Infinity)
     return total > max
-      ? [
-          `the cluster would have ${total} ${what}, but ${name} is ${max}: raise it, or choose topics with --topic`,
-        ]
+      ? [`the cluster would have ${total} ${what}, but ${name} is ${max}: raise it, or choose topics with --topic`]
       : []
   })
 }

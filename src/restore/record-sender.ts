@@ -30,10 +30,7 @@ export interface SenderHost<P, Result> {
   /** The approximate size of one write. */
   readonly partitionBytes: number
   /** The results in the order of `sent`. */
-  request(
-    connection: BrokerConnection,
-    sent: CutWrites<P>,
-  ): Promise<readonly (Result | undefined)[]>
+  request(connection: BrokerConnection, sent: CutWrites<P>): Promise<readonly (Result | undefined)[]>
   /** `result` is undefined if the request failed. False: retry after a pause and a metadata refresh. */
   settle(partition: P, cut: CutBatches, result: Result | undefined): boolean
   /** A node does not know the partition's topic, perhaps not yet. */
@@ -174,11 +171,7 @@ export class RecordSender<P extends Sendable, Result> {
   }
 
   /** Fails as soon as other nodes lead, so that a frozen leader does not cost the whole request timeout. */
-  async #request(
-    node: NodeInfo,
-    lane: RequestLane,
-    sent: CutWrites<P>,
-  ): Promise<readonly (Result | undefined)[]> {
+  async #request(node: NodeInfo, lane: RequestLane, sent: CutWrites<P>): Promise<readonly (Result | undefined)[]> {
     const { cluster } = this.#host
     const { promise: moved, reject } = Promise.withResolvers<never>()
     const unwatch = watchLeaders(cluster, node, {
@@ -186,9 +179,7 @@ export class RecordSender<P extends Sendable, Result> {
       moved: () => reject(new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'write')),
       answerMs: RESPONSE_MS,
     })
-    const response = cluster
-      .connectionTo(node, lane)
-      .then((connection) => this.#host.request(connection, sent))
+    const response = cluster.connectionTo(node, lane).then((connection) => this.#host.request(connection, sent))
     return Promise.race([response, moved]).finally(unwatch)
   }
 

@@ -55,14 +55,9 @@ export async function requirementsOf(
     if (isShareGroup) shareGroups.add(group)
   }
   return [
-    ...topics
-      .filter(({ formerId }) => transactional.has(formerId))
-      .map(({ formerName }) => transactionsIn(formerName)),
+    ...topics.filter(({ formerId }) => transactional.has(formerId)).map(({ formerName }) => transactionsIn(formerName)),
     ...(groupConfigs === 0 ? [] : [{ level: Level.GROUP_CONFIGS, what: 'group configs' }]),
-    ...Array.from(shareGroups, (group) => ({
-      level: Level.SHARE_GROUPS,
-      what: `the offsets of share group ${group}`,
-    })),
+    ...Array.from(shareGroups, (group) => ({ level: Level.SHARE_GROUPS, what: `the offsets of share group ${group}` })),
   ]
 }
 

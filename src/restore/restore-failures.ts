@@ -15,8 +15,7 @@ export class TopicNotRestored extends Error {
   override readonly name: string = 'TopicNotRestored'
 }
 
-export const isDamagedCopy = (error: unknown): error is Error =>
-  error instanceof DamagedPiece || isBackupDamage(error)
+export const isDamagedCopy = (error: unknown): error is Error => error instanceof DamagedPiece || isBackupDamage(error)
 
 /** Whether it concerns one item, unlike a cluster or a store that can't be reached. */
 export const isOfOneItem = (error: unknown): error is Error =>

@@ -9,13 +9,7 @@ import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import type { MetadataState } from '../controller/metadata-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Sealer } from '../security/sealed.ts'
-import {
-  type ChosenTopic,
-  chooseTopics,
-  type TopicChoice,
-  withConfigs,
-  withoutTiering,
-} from './chosen-topics.ts'
+import { type ChosenTopic, chooseTopics, type TopicChoice, withConfigs, withoutTiering } from './chosen-topics.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { findMade, makeTopics } from './made-topics.ts'
 import { type PlanWarning, warningsOf } from './plan-warnings.ts'
@@ -74,11 +68,8 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const placed = there.topics.flatMap(({ partitions }) => partitions.flatMap((one) => one.replicas))
   const brokers = new Set([...there.nodes.map(({ id }) => id), ...placed]).size
   const existing = new Set(there.topics.map(({ name }) => name))
-  const sample = chooseTopics(metadata, options, brokers).chosen.find(
-    ({ name }) => !existing.has(name),
-  )
-  const nodes =
-    sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
+  const sample = chooseTopics(metadata, options, brokers).chosen.find(({ name }) => !existing.has(name))
+  const nodes = sample === undefined ? brokers : await replicationFactorMax(cluster, sample, brokers)
   const { chosen, problems } = chooseTopics(metadata, options, nodes)
   if (problems.length > 0) throw new RestoreRefused(problems)
   const { begun, complete, skipped, conflicts } = await classify(
@@ -99,9 +90,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const reasons = [
     ...levelProblems(requirements, level),
     ...conflicts,
-    ...(maySkip
-      ? []
-      : skipped.map((topic) => `topic ${topic.name} already exists: ${remedyFor(topic)}`)),
+    ...(maySkip ? [] : skipped.map((topic) => `topic ${topic.name} already exists: ${remedyFor(topic)}`)),
     ...refusals,
     ...(await limitProblems(cluster, there, wanted, clusterWide)),
   ]
@@ -113,17 +102,7 @@ export async function planRestore(options: PlanOptions): Promise<RestorePlan> {
   const bytes = await recordBytes(backup)
   const topics = { missing, begun, complete, skipped }
   const hasTransactions = requirements.some((one) => one.level === Level.TRANSACTIONS)
-  return {
-    metadata,
-    ...topics,
-    isInUse,
-    level,
-    hasTransactions,
-    effective,
-    bytes,
-    warnings,
-    leftOut,
-  }
+  return { metadata, ...topics, isInUse, level, hasTransactions, effective, bytes, warnings, leftOut }
 }
 
 /** What an operator can do about a topic whose name is taken. */
@@ -156,11 +135,7 @@ async function classify(cluster: Cluster, topics: readonly ChosenTopic[]) {
 }
 
 /** Whether the cluster would create them. */
-async function validate(
-  cluster: Cluster,
-  topics: readonly ChosenTopic[],
-  effective: EffectiveConfigs,
-) {
+async function validate(cluster: Cluster, topics: readonly ChosenTopic[], effective: EffectiveConfigs) {
   const tryOut = (some: readonly ChosenTopic[]) =>
     makeTopics(
       cluster,
@@ -184,11 +159,7 @@ async function validate(
 }
 
 /** Metadata does not say which brokers are shards of one machine, so the controller is asked to validate a topic. */
-async function replicationFactorMax(
-  cluster: Cluster,
-  sample: ChosenTopic,
-  brokers: number,
-): Promise<number> {
+async function replicationFactorMax(cluster: Cluster, sample: ChosenTopic, brokers: number): Promise<number> {
   for (let replicationFactor = brokers; replicationFactor > 1; replicationFactor--) {
     const probe = { ...sample, partitions: 1, configs: {}, replicationFactor }
     const [refusal] = await makeTopics(cluster, [probe], true)

@@ -8,12 +8,7 @@ import type { Env } from '../env/env.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { Sealer } from '../security/sealed.ts'
 import { type ChosenTopic, type TopicChoice, withConfigs } from './chosen-topics.ts'
-import {
-  keepProducerIds,
-  type RestoredSettings,
-  restoreAccess,
-  restoreConfigs,
-} from './cluster-settings.ts'
+import { keepProducerIds, type RestoredSettings, restoreAccess, restoreConfigs } from './cluster-settings.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
 import { FilledRound } from './filled-round.ts'
 import type { AbortedAtRestore } from './finish-topic.ts'
@@ -138,12 +133,8 @@ export class RestoreRun {
     }
     // After the topics, which a config may name, and before clients can authenticate and join the groups.
     const groupsLeftOut: string[] = []
-    const groupConfigs =
-      names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
-    const settings =
-      configs === undefined
-        ? undefined
-        : await restoreAccess(cluster, metadata, configs, this.#failures)
+    const groupConfigs = names === undefined ? await restoreGroupConfigs(cluster, metadata, groupsLeftOut) : 0
+    const settings = configs === undefined ? undefined : await restoreAccess(cluster, metadata, configs, this.#failures)
     const refusedNames = new Set(refusals.map(({ topic }) => topic.name))
     const topics = [...begun, ...missing.filter(({ name }) => !refusedNames.has(name))]
     this.#topics = topics.length
@@ -164,9 +155,7 @@ export class RestoreRun {
       leftOut: [
         ...plan.leftOut,
         ...(settings?.leftOut ?? []),
-        ...(complete.length === 0
-          ? []
-          : [`topics that an earlier run restored (${complete.length})`]),
+        ...(complete.length === 0 ? [] : [`topics that an earlier run restored (${complete.length})`]),
         ...groupsLeftOut,
         ...Array.from(refused, ([group, reason]) => `offsets of group ${group}, which ${reason}`),
       ],
@@ -187,11 +176,7 @@ export class RestoreRun {
     this.#round?.end(this.#reason)
   }
 
-  async #fill(
-    topics: readonly ChosenTopic[],
-    { begun, level }: RestorePlan,
-    positions: GroupPositions,
-  ): Promise<void> {
+  async #fill(topics: readonly ChosenTopic[], { begun, level }: RestorePlan, positions: GroupPositions): Promise<void> {
     const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
     const round = new FilledRound({
       ...{ cluster, store, memoryBytes, positions, level },

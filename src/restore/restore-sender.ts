@@ -49,11 +49,7 @@ export class RestoreSender {
         if (!this.#hasTimedOut(partition)) return
         const code = ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         host.failed(
-          new KafkaError(
-            code,
-            `restore ${partition.topic}`,
-            'the topic was deleted during the restore',
-          ),
+          new KafkaError(code, `restore ${partition.topic}`, 'the topic was deleted during the restore'),
           partition,
         )
       },
@@ -81,23 +77,14 @@ export class RestoreSender {
     this.#sender.close()
   }
 
-  async #request(
-    connection: BrokerConnection,
-    sent: CutWrites<FilledPartition>,
-  ): Promise<(Result | undefined)[]> {
+  async #request(connection: BrokerConnection, sent: CutWrites<FilledPartition>): Promise<(Result | undefined)[]> {
     const places = sent.map(([{ topic, partition }, cut]) => ({ topic, partition, cut }))
     const topicData = byTopic(places).map(([name, list]) => ({
       name,
-      partitionData: list.map(({ partition, cut }) => ({
-        index: partition,
-        records: cut.parts,
-        restoreAt: cut.from,
-      })),
+      partitionData: list.map(({ partition, cut }) => ({ index: partition, records: cut.parts, restoreAt: cut.from })),
     }))
     const request = { acks: -1, timeoutMs: this.#host.cluster.requestTimeoutMs, topicData }
-    const { responses } = await connection.request(produce, () => request, {
-      versionMax: VERSION_MAX,
-    })
+    const { responses } = await connection.request(produce, () => request, { versionMax: VERSION_MAX })
     const results = new Map(
       responses.flatMap(({ name: topic, partitionResponses }) =>
         partitionResponses.map((one) => [keyOf({ topic, partition: one.index }), one] as const),
@@ -115,11 +102,7 @@ export class RestoreSender {
       this.wake(partition, isAppended ? cut.to : Math.max(result.logEnd, partition.next))
       return true
     }
-    const error = new KafkaError(
-      code,
-      `restore ${partition.topic}-${partition.partition}`,
-      result?.errorMessage,
-    )
+    const error = new KafkaError(code, `restore ${partition.topic}-${partition.partition}`, result?.errorMessage)
     const hasTimedOut = this.#hasTimedOut(partition)
     // A leader that does not know yet that it was replaced may have a shorter log.
     const mayPass = code === ErrorCode.OFFSET_OUT_OF_RANGE || code === ErrorCode.CORRUPT_MESSAGE

@@ -3,10 +3,7 @@
 const AT_ONCE = 100
 
 /** Calls `act` for each item, some at a time. After one has failed no further one begins, and the first failure is thrown. */
-export async function sideBySide<T>(
-  items: Iterable<T>,
-  act: (item: T) => Promise<void>,
-): Promise<void> {
+export async function sideBySide<T>(items: Iterable<T>, act: (item: T) => Promise<void>): Promise<void> {
   const left = [...items].toReversed()
   const work = async (): Promise<void> => {
     while (left.length > 0) {

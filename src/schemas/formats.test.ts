@@ -37,10 +37,7 @@ async function broken(
 
 describe('all formats', () => {
   it('compares the versions and directions that the level names', async () => {
-    const history = [avro('"string"'), avro('"int"')].map((schema, i) => ({
-      version: i + 1,
-      schema,
-    }))
+    const history = [avro('"string"'), avro('"int"')].map((schema, i) => ({ version: i + 1, schema }))
     const expected: Record<CompatibilityLevel, string> = {
       NONE: '',
       BACKWARD: '',
@@ -51,27 +48,16 @@ describe('all formats', () => {
       FULL_TRANSITIVE: 'FORWARD 2',
     }
     for (const [level, conflict] of Object.entries(expected) as [CompatibilityLevel, string][]) {
-      const found = valueOf(
-        await formats.check({ schema: avro('"long"'), earlier: history, level }),
-      )
-      assert.equal(
-        found.map(({ direction, version }) => `${direction} ${version}`).join(),
-        conflict,
-        level,
-      )
+      const found = valueOf(await formats.check({ schema: avro('"long"'), earlier: history, level }))
+      assert.equal(found.map(({ direction, version }) => `${direction} ${version}`).join(), conflict, level)
     }
     assert.equal(await broken(avro('"int"'), json({})), 'SCHEMA_TYPE_CHANGED (schema)')
   })
 
   it('reaches the oldest version of a history that takes several jobs', async () => {
     const padded = (type: string) => avro(`"${type}"${' '.repeat(600_000)}`)
-    const earlier = ['string', 'int', 'int'].map((type, i) => ({
-      version: i + 1,
-      schema: padded(type),
-    }))
-    const found = valueOf(
-      await formats.check({ schema: avro('"int"'), earlier, level: 'BACKWARD_TRANSITIVE' }),
-    )
+    const earlier = ['string', 'int', 'int'].map((type, i) => ({ version: i + 1, schema: padded(type) }))
+    const found = valueOf(await formats.check({ schema: avro('"int"'), earlier, level: 'BACKWARD_TRANSITIVE' }))
     assert.deepEqual(
       found.map(({ version }) => version),
       [1],
@@ -101,10 +87,7 @@ describe('all formats', () => {
       [protobuf('\nimport "a.proto";'), /^line 2.*"a.proto" is not built in/],
       [protobuf('import "a";', [{ name: 'a', text: 'import "a";' }]), /imports itself/],
       [protobuf('nonsense'), /neither .proto text nor/],
-      [
-        json('{"properties": {\n"a": {"type": "text"}}}'),
-        /^line 2.*"#\/properties\/a\/type" must be equal/,
-      ],
+      [json('{"properties": {\n"a": {"type": "text"}}}'), /^line 2.*"#\/properties\/a\/type" must be equal/],
       [json('{\n"$ref": "other.json"}'), /^line 2.*nothing is fetched/],
       [json('5'), /must be an object or a boolean/],
     ]
@@ -113,11 +96,7 @@ describe('all formats', () => {
 
   it('treats the names of JavaScript built-ins as ordinary names', async () => {
     for (const name of ['__proto__', 'constructor', 'toString']) {
-      const field = record({
-        name,
-        type: { type: 'enum', name, symbols: [name] },
-        [name]: { polluted: 1 },
-      })
+      const field = record({ name, type: { type: 'enum', name, symbols: [name] }, [name]: { polluted: 1 } })
       assert.equal(await broken(record(), field), `READER_FIELD_MISSING_DEFAULT_VALUE R.${name}`)
       assert.equal(
         await broken(proto3(`int32 ${name} = 1;`), proto3(`string ${name} = 1;`)),
@@ -125,10 +104,7 @@ describe('all formats', () => {
       )
       const property = json({ properties: { [name]: { enum: [{ [name]: 1 }, {}] } } })
       assert.equal(valueOf(await formats.parse(property)).text, property.text)
-      assert.equal(
-        await broken(json({}), property),
-        `PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL #/properties/${name}`,
-      )
+      assert.equal(await broken(json({}), property), `PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL #/properties/${name}`)
     }
     assert.equal('polluted' in {}, false)
   })
@@ -157,10 +133,7 @@ describe('Avro', () => {
     const nested = (type: string) =>
       record({
         name: 'lines',
-        type: {
-          type: 'array',
-          items: ['null', { type: 'record', name: 'L', fields: [{ name: 'n', type }] }],
-        },
+        type: { type: 'array', items: ['null', { type: 'record', name: 'L', fields: [{ name: 'n', type }] }] },
       })
     assert.equal(await broken(nested('int'), nested('long')), '')
     assert.equal(await broken(nested('long'), nested('int')), 'TYPE_MISMATCH R.lines[].n')
@@ -183,8 +156,7 @@ describe('Protobuf', () => {
 
   it('converts between text and descriptors without loss', async () => {
     const parse = async (text: string) => valueOf(await formats.parse(protobuf(text, references)))
-    const serialize = async (text: string) =>
-      valueOf(await formats.render(protobuf(text, references), 'serialized'))
+    const serialize = async (text: string) => valueOf(await formats.render(protobuf(text, references), 'serialized'))
     for (const { text } of references) {
       const stored = await parse(text)
       assert.deepEqual(await parse(stored.text), stored)
@@ -195,9 +167,7 @@ describe('Protobuf', () => {
 
   it('keeps the index of a message that is declared between maps', async () => {
     const { text, normalized } = valueOf(
-      await formats.parse(
-        proto3('message A {} map<bool, A> m = 2; message B {} map<bool, B> n = 1;'),
-      ),
+      await formats.parse(proto3('message A {} map<bool, A> m = 2; message B {} map<bool, B> n = 1;')),
     )
     assert.match(text, /message A.*map<bool, A>.*message B.*map<bool, B>/s)
     assert.match(normalized, /message A.*map<bool, .M.B>.*message B.*map<bool, .M.A>/s)
@@ -205,10 +175,7 @@ describe('Protobuf', () => {
 
   it('gives a message one index in the stored text and in the descriptor', async () => {
     const descriptorOf = async (schema: SchemaSource) =>
-      fromBinary(
-        FileDescriptorProtoSchema,
-        Buffer.from(valueOf(await formats.render(schema, 'serialized')), 'base64'),
-      )
+      fromBinary(FileDescriptorProtoSchema, Buffer.from(valueOf(await formats.render(schema, 'serialized')), 'base64'))
     const nestedIn = async (schema: SchemaSource) =>
       (await descriptorOf(schema)).messageType[0]!.nestedType.map(({ name }) => name)
     const writtenIn = (text: string) => text.match(/(?<= message )\w+/g)
@@ -223,14 +190,9 @@ describe('Protobuf', () => {
     assert.deepEqual(await nestedIn(protobuf(text)), ['A', 'TagsEntry', 'B'])
     assert.equal(valueOf(await formats.parse(protobuf(text))).text, text)
     assert.equal(await broken(protobuf(text), written), '')
-    assert.deepEqual(
-      await formats.render(protobuf(text), 'comparable'),
-      await formats.render(written, 'comparable'),
-    )
+    assert.deepEqual(await formats.render(protobuf(text), 'comparable'), await formats.render(written, 'comparable'))
 
-    const grouped = await descriptorOf(
-      protobuf('message M { optional group G = 1 {} message A {} }'),
-    )
+    const grouped = await descriptorOf(protobuf('message M { optional group G = 1 {} message A {} }'))
     grouped.messageType[0]!.nestedType.reverse()
     const base64 = Buffer.from(toBinary(FileDescriptorProtoSchema, grouped)).toString('base64')
     const stored = valueOf(await formats.parse(protobuf(base64)))
@@ -255,11 +217,7 @@ describe('Protobuf', () => {
       ['int32 a = 1;', 'enum E { Z = 0; } optional E a = 1;', ''],
       ['int32 a = 1;', 'oneof o { int32 a = 1; int32 b = 2; }', ''],
       ['map<string, int32> a = 1;', 'map<string, int64> b = 1;', ''],
-      [
-        'map<string, int32> a = 1;',
-        'map<string, float> a = 1;',
-        'FIELD_SCALAR_KIND_CHANGED M.a.value',
-      ],
+      ['map<string, int32> a = 1;', 'map<string, float> a = 1;', 'FIELD_SCALAR_KIND_CHANGED M.a.value'],
       ['int32 a = 1;', 'sint32 a = 1;', 'FIELD_SCALAR_KIND_CHANGED M.a'],
       ['string a = 1;', 'M a = 1;', 'FIELD_KIND_CHANGED M.a'],
       ['M a = 1;', 'message N {} N a = 1;', 'FIELD_NAMED_TYPE_CHANGED M.a'],
@@ -267,55 +225,35 @@ describe('Protobuf', () => {
       ['message N {}', '', 'MESSAGE_REMOVED M.N'],
       ['oneof o { M a = 1; M b = 2; }', 'oneof o { M a = 1; }', 'ONEOF_FIELD_REMOVED M.b'],
       ['M a = 1; M b = 2;', 'oneof o { M a = 1; M b = 2; }', 'MULTIPLE_FIELDS_MOVED_TO_ONEOF M.o'],
-      [
-        'M a = 1; oneof o { M b = 2; }',
-        'oneof o { M a = 1; M b = 2; }',
-        'FIELD_MOVED_TO_EXISTING_ONEOF M.o',
-      ],
+      ['M a = 1; oneof o { M b = 2; }', 'oneof o { M a = 1; M b = 2; }', 'FIELD_MOVED_TO_EXISTING_ONEOF M.o'],
     ] as const
-    for (const [writer, reader, rules] of cases)
-      assert.equal(await broken(proto3(writer), proto3(reader)), rules)
-    const [empty, required] = [
-      protobuf('message M {}'),
-      protobuf('message M { required bool a = 1; }'),
-    ]
+    for (const [writer, reader, rules] of cases) assert.equal(await broken(proto3(writer), proto3(reader)), rules)
+    const [empty, required] = [protobuf('message M {}'), protobuf('message M { required bool a = 1; }')]
     assert.equal(await broken(empty, required), 'REQUIRED_FIELD_ADDED M.a')
     assert.equal(await broken(required, empty), 'REQUIRED_FIELD_REMOVED M.a')
-    assert.equal(
-      await broken(empty, protobuf('package p; message M {}')),
-      'PACKAGE_CHANGED (package)',
-    )
+    assert.equal(await broken(empty, protobuf('package p; message M {}')), 'PACKAGE_CHANGED (package)')
     const importing = (type: string) =>
       protobuf('import "i"; message M { optional I i = 1; }', [
         { name: 'i', text: `message I { optional ${type} a = 1; }` },
       ])
-    assert.equal(
-      await broken(importing('bool'), importing('bytes')),
-      'FIELD_SCALAR_KIND_CHANGED I.a',
-    )
+    assert.equal(await broken(importing('bool'), importing('bytes')), 'FIELD_SCALAR_KIND_CHANGED I.a')
     const from = (name: string, type: string) =>
       protobuf(`import "i"; message M { optional ${name}.I i = 1; }`, [
         { name: 'i', text: `package ${name}; message I { optional ${type} a = 1; }` },
       ])
     assert.equal(await broken(from('v1', 'bool'), from('v2', 'bool')), '')
-    assert.equal(
-      await broken(from('v1', 'bool'), from('v2', 'bytes')),
-      'FIELD_SCALAR_KIND_CHANGED v1.I.a',
-    )
+    assert.equal(await broken(from('v1', 'bool'), from('v2', 'bytes')), 'FIELD_SCALAR_KIND_CHANGED v1.I.a')
   })
 })
 
 describe('JSON Schema', () => {
   const [text, integer] = [{ type: 'string' }, { type: 'integer' }]
   const open = (properties: object, more = {}) => ({ type: 'object', properties, ...more })
-  const closed = (properties: object, more = {}) =>
-    open(properties, { additionalProperties: false, ...more })
-  const tree = (value: object) =>
-    closed({ value, children: { type: 'array', items: { $ref: '#' } } })
+  const closed = (properties: object, more = {}) => open(properties, { additionalProperties: false, ...more })
+  const tree = (value: object) => closed({ value, children: { type: 'array', items: { $ref: '#' } } })
 
   it('validates each draft against its own meta-schema', async () => {
-    const draft = (name: string, more: object) =>
-      json({ $schema: `http://json-schema.org/${name}/schema#`, ...more })
+    const draft = (name: string, more: object) => json({ $schema: `http://json-schema.org/${name}/schema#`, ...more })
     const exclusive = { minimum: 1, exclusiveMinimum: true }
     assert.equal(await refusal(draft('draft-04', exclusive)), 'accepted')
     assert.match(await refusal(draft('draft-06', exclusive)), /must be number \(draft 6\)/)
@@ -333,59 +271,27 @@ describe('JSON Schema', () => {
       [{ exclusiveMinimum: 1 }, { minimum: 1 }, 'EXCLUSIVE_MINIMUM_INCREASED #/exclusiveMinimum'],
       [{ multipleOf: 0.3 }, { multipleOf: 0.1 }, 'MULTIPLE_OF_CHANGED #/multipleOf'],
       [{ pattern: '(a+)+$' }, {}, 'PATTERN_ADDED #/pattern'],
-      [
-        { enum: ['a', 'b'] },
-        { oneOf: [{ const: 'a' }, { enum: ['b', 'c'] }] },
-        'ENUM_ARRAY_NARROWED #/enum',
-      ],
+      [{ enum: ['a', 'b'] }, { oneOf: [{ const: 'a' }, { enum: ['b', 'c'] }] }, 'ENUM_ARRAY_NARROWED #/enum'],
       [{ not: { type: 'number' } }, { not: integer }, 'NOT_TYPE_EXTENDED #/not'],
       [{ allOf: [text, { minLength: 2 }] }, text, 'MIN_LENGTH_ADDED #/minLength'],
-      [
-        { contains: text, minContains: 3 },
-        { contains: text },
-        'MIN_CONTAINS_INCREASED #/minContains',
-      ],
-      [
-        { contains: text },
-        { contains: text, minContains: 0 },
-        'MIN_CONTAINS_INCREASED #/minContains',
-      ],
+      [{ contains: text, minContains: 3 }, { contains: text }, 'MIN_CONTAINS_INCREASED #/minContains'],
+      [{ contains: text }, { contains: text, minContains: 0 }, 'MIN_CONTAINS_INCREASED #/minContains'],
       [{ contains: text, maxContains: 3 }, { contains: text }, 'MAX_CONTAINS_ADDED #/maxContains'],
       [{ additionalItems: false }, {}, 'ADDITIONAL_ITEMS_REMOVED #/additionalItems'],
-      [
-        { dependencies: { a: integer } },
-        { dependencies: { a: { type: 'number' } } },
-        'TYPE_NARROWED #/dependencies/a',
-      ],
+      [{ dependencies: { a: integer } }, { dependencies: { a: { type: 'number' } } }, 'TYPE_NARROWED #/dependencies/a'],
       [{ uniqueItems: true }, {}, 'UNIQUE_ITEMS_ADDED #/uniqueItems'],
       [{ items: [text, text] }, { items: [text] }, 'ITEM_ADDED_TO_OPEN_CONTENT_MODEL #/items/1'],
-      [
-        { prefixItems: [text], items: false },
-        { prefixItems: [text] },
-        'ADDITIONAL_ITEMS_REMOVED #/items',
-      ],
+      [{ prefixItems: [text], items: false }, { prefixItems: [text] }, 'ADDITIONAL_ITEMS_REMOVED #/items'],
       [open({ a: text }), open({}), 'PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL #/properties/a'],
-      [
-        closed({}),
-        closed({ a: text }),
-        'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL #/properties/a',
-      ],
+      [closed({}), closed({ a: text }), 'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL #/properties/a'],
       [closed({}), open({}), 'ADDITIONAL_PROPERTIES_REMOVED #/additionalProperties'],
       [
         { unevaluatedProperties: false },
         open({ a: text }, { type: undefined, unevaluatedProperties: false }),
         'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL #/properties/a',
       ],
-      [
-        closed({ x1: text }),
-        closed({}, { patternProperties: { '^x': text } }),
-        'SCHEMA_ADDED #/patternProperties/^x',
-      ],
-      [
-        open({ a: text }, { required: ['a'] }),
-        open({ a: text }),
-        'REQUIRED_ATTRIBUTE_ADDED #/properties/a',
-      ],
+      [closed({ x1: text }), closed({}, { patternProperties: { '^x': text } }), 'SCHEMA_ADDED #/patternProperties/^x'],
+      [open({ a: text }, { required: ['a'] }), open({ a: text }), 'REQUIRED_ATTRIBUTE_ADDED #/properties/a'],
       [
         { dependentRequired: { a: ['b', 'c'] } },
         { dependencies: { a: ['b'] } },
@@ -401,10 +307,7 @@ describe('JSON Schema', () => {
 
   it('allows a new property of an open object when lenient, and a required one with a default', async () => {
     assert.equal(await broken(json(open({})), json(open({ a: text })), 'LENIENT'), '')
-    assert.equal(
-      await broken(json(closed({})), json(closed({ a: { default: '' } }, { required: ['a'] }))),
-      '',
-    )
+    assert.equal(await broken(json(closed({})), json(closed({ a: { default: '' } }, { required: ['a'] }))), '')
   })
 
   it('follows $refs into references, by name and by id', async () => {

@@ -8,8 +8,7 @@ import { schemaCharacters, type SchemaEnv, SchemaWorker } from './worker.ts'
 export function schemaFormats(env: SchemaEnv): SchemaFormats {
   const worker = new SchemaWorker(env)
   return {
-    parse: (schema, options = {}) =>
-      worker.run({ job: 'parse', schema, options }, schema, schemaCharacters(schema)),
+    parse: (schema, options = {}) => worker.run({ job: 'parse', schema, options }, schema, schemaCharacters(schema)),
     check: (check) => checkInBatches(worker, check),
     render: (schema, format, fileName = 'default') =>
       worker.run({ job: 'render', schema, format, fileName }, schema, schemaCharacters(schema)),
@@ -23,8 +22,7 @@ async function checkInBatches(
   check: CompatibilityCheck,
 ): Promise<SchemaResult<readonly Incompatibility[]>> {
   const { schema, level } = check
-  const pending =
-    level === 'NONE' ? [] : check.earlier.slice(level.endsWith('_TRANSITIVE') ? 0 : -1)
+  const pending = level === 'NONE' ? [] : check.earlier.slice(level.endsWith('_TRANSITIVE') ? 0 : -1)
   while (pending.length > 0) {
     let start = pending.length
     let size = 0

@@ -51,10 +51,7 @@ export function renderSchema(
 }
 
 /** Compares the schema with every version in `earlier`, newest first, and stops at the first conflict. */
-export function incompatibilities(
-  format: SchemaFormat<unknown>,
-  check: CompatibilityCheck,
-): Incompatibility[] {
+export function incompatibilities(format: SchemaFormat<unknown>, check: CompatibilityCheck): Incompatibility[] {
   const { schema, level, policy } = check
   const proposed = format.parse(schema, { lenient: true })
   const directions = (['BACKWARD', 'FORWARD'] as const).filter(
@@ -65,9 +62,7 @@ export function incompatibilities(
     const found = directions.flatMap((direction) => {
       const [reader, writer] = direction === 'BACKWARD' ? [proposed, earlier] : [earlier, proposed]
       const differences =
-        earlier === undefined
-          ? [typeChanged(source.type, schema.type)]
-          : format.differences({ reader, writer, policy })
+        earlier === undefined ? [typeChanged(source.type, schema.type)] : format.differences({ reader, writer, policy })
       return differences
         .slice(0, SCHEMA_LIMITS.differencesMax)
         .map((difference) => explain(difference, version, direction))
@@ -107,8 +102,7 @@ function explain(
   return { rule, path, description, version, direction, message }
 }
 
-const shorten = (text: string): string =>
-  text.length > 1000 ? `${text.slice(0, 500)}…${text.slice(-500)}` : text
+const shorten = (text: string): string => (text.length > 1000 ? `${text.slice(0, 500)}…${text.slice(-500)}` : text)
 
 /** Turns the errors that a schema can cause into a result. */
 export async function asSchemaResult<T>(work: () => Promise<T>): Promise<SchemaResult<T>> {

@@ -4,8 +4,7 @@ export const SCHEMA_TYPES = ['AVRO', 'PROTOBUF', 'JSON'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
 
 /** Whether a Protobuf schema is a base64 FileDescriptorProto. Text that declares anything has a semicolon or a brace. */
-export const isProtoDescriptor = (text: string): boolean =>
-  /^[A-Za-z0-9+/]+={0,2}$/.test(text.trim())
+export const isProtoDescriptor = (text: string): boolean => /^[A-Za-z0-9+/]+={0,2}$/.test(text.trim())
 
 export const COMPATIBILITY_LEVELS = [
   'NONE',

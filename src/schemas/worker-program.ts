@@ -3,28 +3,13 @@
 import type { WorkerHandler } from '../env/workers.ts'
 import type { SchemaFormat } from './format.ts'
 import type { RecordInput } from './records/batches.ts'
-import type {
-  CompatibilityCheck,
-  SchemaParseOptions,
-  SchemaResult,
-  SchemaSource,
-  SchemaType,
-} from './schema.ts'
+import type { CompatibilityCheck, SchemaParseOptions, SchemaResult, SchemaSource, SchemaType } from './schema.ts'
 
 export type SchemaJob =
   | { readonly job: 'parse'; readonly schema: SchemaSource; readonly options: SchemaParseOptions }
   | { readonly job: 'check'; readonly check: CompatibilityCheck }
-  | {
-      readonly job: 'render'
-      readonly schema: SchemaSource
-      readonly format: string
-      readonly fileName: string
-    }
-  | {
-      readonly job: 'decode'
-      readonly schema: SchemaSource
-      readonly payloads: readonly Uint8Array[]
-    }
+  | { readonly job: 'render'; readonly schema: SchemaSource; readonly format: string; readonly fileName: string }
+  | { readonly job: 'decode'; readonly schema: SchemaSource; readonly payloads: readonly Uint8Array[] }
   | {
       readonly job: 'encode'
       readonly schema: SchemaSource
@@ -34,9 +19,7 @@ export type SchemaJob =
 
 export const workerModuleUrl: string = import.meta.url
 
-export async function loadWorkerHandler(): Promise<
-  WorkerHandler<SchemaJob, SchemaResult<unknown>>
-> {
+export async function loadWorkerHandler(): Promise<WorkerHandler<SchemaJob, SchemaResult<unknown>>> {
   const operations = await import('./operations.ts')
   const records = new (await import('./records/batches.ts')).RecordBatches()
   const formats = new Map<SchemaType, SchemaFormat<unknown>>()
@@ -48,11 +31,7 @@ export async function loadWorkerHandler(): Promise<
   const perform = async (request: SchemaJob): Promise<unknown> => {
     switch (request.job) {
       case 'parse':
-        return operations.canonicalSchema(
-          await formatOf(request.schema),
-          request.schema,
-          request.options,
-        )
+        return operations.canonicalSchema(await formatOf(request.schema), request.schema, request.options)
       case 'check':
         return operations.incompatibilities(await formatOf(request.check.schema), request.check)
       case 'decode':
@@ -60,12 +39,7 @@ export async function loadWorkerHandler(): Promise<
       case 'encode':
         return records.encode(request.schema, request.inputs, request.message)
       case 'render':
-        return operations.renderSchema(
-          await formatOf(request.schema),
-          request.schema,
-          request.format,
-          request.fileName,
-        )
+        return operations.renderSchema(await formatOf(request.schema), request.schema, request.format, request.fileName)
     }
   }
   return (request) => operations.asSchemaResult(() => perform(request))

@@ -16,10 +16,7 @@ const PROBLEMS = {
     kind: 'exhausted',
     message: `the schema is too complex: it takes more than ${SCHEMA_LIMITS.heapMegabytesMax} MB`,
   },
-  'queue-full': {
-    kind: 'busy',
-    message: 'too many schemas are waiting to be processed; retry later',
-  },
+  'queue-full': { kind: 'busy', message: 'too many schemas are waiting to be processed; retry later' },
   stopped: { kind: 'busy', message: 'the node is stopping; retry on another node' },
 } as const satisfies Record<string, SchemaProblem>
 

@@ -52,13 +52,10 @@ export interface AccessRule {
 
 /** Null, or `ANYTHING`: whatever it is. */
 export type AccessRuleFilter = {
-  readonly [Name in keyof AccessRule]: AccessRule[Name] extends string
-    ? AccessRule[Name] | null
-    : AccessRule[Name]
+  readonly [Name in keyof AccessRule]: AccessRule[Name] extends string ? AccessRule[Name] | null : AccessRule[Name]
 }
 
-const has = (names: Readonly<Record<string, number>>, code: number): boolean =>
-  Object.values(names).includes(code)
+const has = (names: Readonly<Record<string, number>>, code: number): boolean => Object.values(names).includes(code)
 
 /** For people: `User:alice allow read topic orders…`. */
 export function ruleText(rule: AccessRule): string {
@@ -106,9 +103,7 @@ export function filterProblem(filter: AccessRuleFilter): string | undefined {
     (patternType === ANYTHING || has(PatternType, patternType)) &&
     (operation === ANYTHING || has(RULE_OPERATIONS, operation)) &&
     (permission === ANYTHING || has(Permission, permission))
-  return isKnown
-    ? undefined
-    : 'the filter has an unknown resource type, pattern type, operation or permission type'
+  return isKnown ? undefined : 'the filter has an unknown resource type, pattern type, operation or permission type'
 }
 
 /** Whether the filter takes rules of the pattern. */

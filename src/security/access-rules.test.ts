@@ -1,13 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { below, pick, seeded } from '../protocol/testing/random.ts'
-import {
-  type AccessRule,
-  type AccessRuleFilter,
-  ANYTHING,
-  PatternType,
-  Permission,
-} from './access-rule.ts'
+import { type AccessRule, type AccessRuleFilter, ANYTHING, PatternType, Permission } from './access-rule.ts'
 import { AccessRules, EVERY_RULE } from './access-rules.ts'
 import { Ruling } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
@@ -76,8 +70,7 @@ test('a rule for all names is for those that begin with an asterisk, too', () =>
 
 test('the prefixes of a name are found among many', () => {
   const random = seeded(3)
-  const name = (): string =>
-    Array.from({ length: 1 + below(random, 8) }, () => pick(random, ['a', 'b', 'ä'])).join('')
+  const name = (): string => Array.from({ length: 1 + below(random, 8) }, () => pick(random, ['a', 'b', 'ä'])).join('')
   const prefixes = new Set<string>()
   let table = PrefixTable.empty<string>()
   for (let i = 0; i < 2_000; i++) {

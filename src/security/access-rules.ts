@@ -105,14 +105,10 @@ export class AccessRules {
   allowsAny({ principal, host }: RuledAsker, operation: number, resourceType: number): boolean {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return false
-    const both = [principals.get(principal), principals.get(EVERYBODY)].filter(
-      (one) => one !== undefined,
-    )
+    const both = [principals.get(principal), principals.get(EVERYBODY)].filter((one) => one !== undefined)
     const say = (hosts: HostRules | undefined): number =>
       hosts === undefined ? Ruling.none : rulingAt(hosts, host, operation, { implied: false })
-    const all = strongest(
-      both.reduce<number>((found, { literal }) => found | say(literal.get(WILDCARD)), Ruling.none),
-    )
+    const all = strongest(both.reduce<number>((found, { literal }) => found | say(literal.get(WILDCARD)), Ruling.none))
     if (all !== Ruling.none) return all === Ruling.allowed
     /** Whether nothing denies the whole pattern. */
     const isOpen = (name: string, isLiteral: boolean): boolean => {
@@ -165,13 +161,10 @@ export class AccessRules {
     else hosts.set(host, operations)
     const own = changed(patterns, patternType, resourceName, hosts.size === 0 ? undefined : hosts)
     const isEmpty = own.literal.size + own.prefixed.size === 0
-    const principals = isEmpty
-      ? type.principals.without(principal)
-      : type.principals.with(principal, own)
+    const principals = isEmpty ? type.principals.without(principal) : type.principals.with(principal, own)
     const more = Math.sign(hosts.size) - Math.sign(before.size)
     const others = (sideOf(type.ruled, patternType).get(resourceName) ?? 0) + more
-    const ruled =
-      more === 0 ? type.ruled : changed(type.ruled, patternType, resourceName, others || undefined)
+    const ruled = more === 0 ? type.ruled : changed(type.ruled, patternType, resourceName, others || undefined)
     const types = new Map(this.#types).set(resourceType, { principals, ruled })
     return new AccessRules(types, this.size + (isThere ? 1 : -1))
   }
@@ -187,37 +180,20 @@ export const EVERY_RULE: AccessRuleFilter = {
   permission: ANYTHING,
 }
 
-const sideOf = <V>(
-  { literal, prefixed }: Patterns<V>,
-  patternType: number,
-): PersistentMap<V> | PrefixTable<V> => (patternType === PatternType.literal ? literal : prefixed)
+const sideOf = <V>({ literal, prefixed }: Patterns<V>, patternType: number): PersistentMap<V> | PrefixTable<V> =>
+  patternType === PatternType.literal ? literal : prefixed
 
 /** Undefined takes the pattern away. */
-function changed<V>(
-  patterns: Patterns<V>,
-  patternType: number,
-  name: string,
-  value: V | undefined,
-): Patterns<V> {
+function changed<V>(patterns: Patterns<V>, patternType: number, name: string, value: V | undefined): Patterns<V> {
   const { literal, prefixed } = patterns
   if (patternType === PatternType.literal) {
-    return {
-      literal: value === undefined ? literal.without(name) : literal.with(name, value),
-      prefixed,
-    }
+    return { literal: value === undefined ? literal.without(name) : literal.with(name, value), prefixed }
   }
-  return {
-    literal,
-    prefixed: value === undefined ? prefixed.without(name) : prefixed.with(name, value),
-  }
+  return { literal, prefixed: value === undefined ? prefixed.without(name) : prefixed.with(name, value) }
 }
 
 /** Calls back for each pattern that a resource of the name falls under. */
-function forEachOf<V>(
-  { literal, prefixed }: Patterns<V>,
-  name: string,
-  callback: (value: V) => void,
-): void {
+function forEachOf<V>({ literal, prefixed }: Patterns<V>, name: string, callback: (value: V) => void): void {
   const own = literal.get(name)
   if (own !== undefined) callback(own)
   const all = literal.get(WILDCARD)
@@ -241,12 +217,7 @@ function* entriesOf(
   }
 }
 
-function rulingAt(
-  hosts: HostRules,
-  host: string,
-  operation: number,
-  options?: { readonly implied: boolean },
-): number {
+function rulingAt(hosts: HostRules, host: string, operation: number, options?: { readonly implied: boolean }): number {
   const here = hosts.get(host)
   const anywhere = hosts.get(WILDCARD)
   return (

@@ -35,10 +35,6 @@ export const quietly = (authorizer: Authorizer): Authorizer => authorizer.quiet 
 /** There is no access control: whoever reaches the node may do everything. */
 export const ALLOWS_ALL: Authorizer = { allows: () => true, allowsAny: () => true }
 
-export function allowsOnCluster(
-  authorizer: Authorizer,
-  asker: Asker,
-  operation: AclOperation,
-): boolean {
+export function allowsOnCluster(authorizer: Authorizer, asker: Asker, operation: AclOperation): boolean {
   return authorizer.allows(asker, operation, AclResource.cluster, CLUSTER_NAME)
 }

@@ -14,12 +14,7 @@ import {
 type Given = readonly (readonly [QuotaEntity, Readonly<Record<string, number>>])[]
 
 const tableOf = (given: Given) =>
-  new Map(
-    given.map(([entity, values]) => [
-      quotaEntityKey(entity),
-      { values: new Map(Object.entries(values)) },
-    ]),
-  )
+  new Map(given.map(([entity, values]) => [quotaEntityKey(entity), { values: new Map(Object.entries(values)) }]))
 
 /** The paths of Kafka's documentation ("Quotas"), the first first. */
 const ORDER = `
@@ -34,11 +29,7 @@ const ORDER = `
   .trim()
   .split('\n')
 
-const NAMES: Readonly<Record<string, string | null>> = {
-  '<user>': 'alice',
-  '<client-id>': 'app',
-  '<default>': null,
-}
+const NAMES: Readonly<Record<string, string | null>> = { '<user>': 'alice', '<client-id>': 'app', '<default>': null }
 
 function entityOf(path: string): QuotaEntity {
   const [, user] = /users\/([^/]+)/.exec(path) ?? []
@@ -51,9 +42,7 @@ function entityOf(path: string): QuotaEntity {
 
 test("of several quotas the first in Kafka's order holds, whatever comes after it", () => {
   for (const first of ORDER.keys()) {
-    const set = ORDER.slice(first).map(
-      (path, i) => [entityOf(path), { producer_byte_rate: first + i + 1 }] as const,
-    )
+    const set = ORDER.slice(first).map((path, i) => [entityOf(path), { producer_byte_rate: first + i + 1 }] as const)
     // The order in which they were set does not matter.
     const found = quotasInForce(tableOf(set.toReversed()), 'alice', 'app')
     assert.deepEqual(
@@ -119,12 +108,7 @@ test('what can be no quota', () => {
   assert.equal(quotaValueProblem(user, 'request_percentage', 0.5), undefined)
   assert.equal(quotaValueProblem(ip, 'connection_creation_rate', 2 ** 31 - 1), undefined)
   const unsound = [
-    [
-      user,
-      'connection_creation_rate',
-      1,
-      /for users and client ids; the valid ones are producer_byte_rate/,
-    ],
+    [user, 'connection_creation_rate', 1, /for users and client ids; the valid ones are producer_byte_rate/],
     [ip, 'producer_byte_rate', 1, /for addresses; the valid ones are connection_creation_rate$/],
     [user, 'toString', 1, /no quota/],
     [user, 'producer_byte_rate', 0, /greater than 0/],

@@ -47,15 +47,9 @@ export function quotaEntityProblem(
 }
 
 /** Why the quota can't be set; undefined: it can. */
-export function quotaValueProblem(
-  entity: QuotaEntity,
-  name: string,
-  value: number,
-): string | undefined {
+export function quotaValueProblem(entity: QuotaEntity, name: string, value: number): string | undefined {
   const isClient = entity.ip === undefined
-  const known: Readonly<Record<string, { readonly wholeMax?: number }>> = isClient
-    ? CLIENT_QUOTAS
-    : CONNECTION_QUOTAS
+  const known: Readonly<Record<string, { readonly wholeMax?: number }>> = isClient ? CLIENT_QUOTAS : CONNECTION_QUOTAS
   const quota = Object.hasOwn(known, name) ? known[name] : undefined
   if (quota === undefined) {
     const whose = isClient ? 'users and client ids' : 'addresses'

@@ -6,10 +6,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { decisions, packed, scenario, SCENARIOS } from './testing/decision-cases.ts'
 
-const kafka = readFileSync(
-  join(import.meta.dirname, 'fixtures', 'kafka-4.3.0-decisions.txt'),
-  'utf8',
-)
+const kafka = readFileSync(join(import.meta.dirname, 'fixtures', 'kafka-4.3.0-decisions.txt'), 'utf8')
   .trimEnd()
   .split('\n')
 

@@ -28,8 +28,7 @@ export interface DelegationToken {
   readonly endsMs: number
 }
 
-export const isSamePrincipal = (a: Principal, b: Principal): boolean =>
-  a.type === b.type && a.name === b.name
+export const isSamePrincipal = (a: Principal, b: Principal): boolean => a.type === b.type && a.name === b.name
 
 /** Who may see it, renew it and end it without a further right. */
 export const belongsTo = ({ owner, renewers }: DelegationToken, somebody: Principal): boolean =>

@@ -11,13 +11,7 @@ export interface Der {
 const CONSTRUCTED = 0x20
 const BY_PLACE = 0x80
 
-export const DerTag = {
-  integer: 0x02,
-  octets: 0x04,
-  objectId: 0x06,
-  sequence: 0x30,
-  set: 0x31,
-} as const
+export const DerTag = { integer: 0x02, octets: 0x04, objectId: 0x06, sequence: 0x30, set: 0x31 } as const
 
 /** The tag of what stands in place `n`; `plain`: it does not consist of other values. */
 export function placeTag(n: number, kind: 'constructed' | 'plain' = 'constructed'): number {

@@ -36,8 +36,7 @@ function attributeText(attribute: Der): string {
   const [type, value] = partsOf(attribute)
   const id = objectIdOf(type)
   const keyword = KEYWORDS[id]
-  if (value === undefined)
-    throw new SyntaxError("an attribute of the certificate's distinguished name has no value")
+  if (value === undefined) throw new SyntaxError("an attribute of the certificate's distinguished name has no value")
   if (keyword !== undefined && TEXTS.has(value.tag)) {
     return `${keyword}=${escaped(new TextDecoder().decode(value.content))}`
   }

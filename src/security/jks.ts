@@ -16,8 +16,7 @@ const DIGEST_BYTES = 20
 /** A constant of the format. */
 const DIGEST_SALT = Buffer.from('Mighty Aphrodite')
 
-const sha1 = (...parts: readonly Uint8Array[]): Buffer =>
-  hash('sha1', Buffer.concat(parts), 'buffer')
+const sha1 = (...parts: readonly Uint8Array[]): Buffer => hash('sha1', Buffer.concat(parts), 'buffer')
 const utf16 = (password: string): Buffer => Buffer.from(password, 'utf16le').swap16()
 
 /**
@@ -29,10 +28,7 @@ export function readJks(bytes: Uint8Array, password: string, keyPassword?: strin
   const { certificates, keys } = entriesOf(body, keyPassword !== undefined)
   const digest = sha1(utf16(password), DIGEST_SALT, body)
   if (password !== '' && !digest.equals(bytes.subarray(-DIGEST_BYTES))) throw new WrongPassword()
-  return {
-    certificates,
-    keys: keyPassword === undefined ? [] : keys.map((key) => decrypted(key, keyPassword)),
-  }
+  return { certificates, keys: keyPassword === undefined ? [] : keys.map((key) => decrypted(key, keyPassword)) }
 }
 
 /** Used as a truststore, a key's entry trusts only its own certificate and not the issuers, as in Java. */

@@ -10,21 +10,13 @@ import { authoritiesOf, expiryMsOf, identityOf, type KeyStore, pemIdentity } fro
 import { identityFrom, storeFiles } from './store-settings.ts'
 
 const PASSWORD = 'chronik-test'
-const bytesOf = (name: string): Uint8Array =>
-  readFileSync(join(import.meta.dirname, 'fixtures', name))
-const store = (name: string, password = PASSWORD, type = ''): KeyStore => ({
-  bytes: bytesOf(name),
-  type,
-  password,
-})
+const bytesOf = (name: string): Uint8Array => readFileSync(join(import.meta.dirname, 'fixtures', name))
+const store = (name: string, password = PASSWORD, type = ''): KeyStore => ({ bytes: bytesOf(name), type, password })
 const subjects = (pem: Uint8Array): string[] => certificatesIn(pem).map(subjectOf)
 
 test('a key and its chain, whoever packed them', () => {
   const fromPem = identityOf(store('node.pem'), PASSWORD)
-  assert.deepEqual(subjects(fromPem.certificates), [
-    String.raw`CN=node-1,O=Example\, Inc.,C=DE`,
-    'CN=Test authority',
-  ])
+  assert.deepEqual(subjects(fromPem.certificates), [String.raw`CN=node-1,O=Example\, Inc.,C=DE`, 'CN=Test authority'])
   assert.equal(new Date(expiryMsOf(fromPem)).toISOString().slice(0, 7), '2126-11')
   for (const name of ['keytool-key.p12', 'openssl-3des.p12']) {
     assert.deepEqual(identityOf(store(name), ''), fromPem, name)
@@ -79,10 +71,7 @@ test('what can not be used says what to do', () => {
   const refusals: readonly (readonly [() => unknown, RegExp])[] = [
     [() => identityOf(store('key.jks'), ''), /set it as ssl\.key\.password/],
     [() => authoritiesOf(store('trust.jks', 'other')), /password is wrong/],
-    [
-      () => authoritiesOf({ ...store('trust.jks'), bytes: bytesOf('trust.jks').subarray(0, 99) }),
-      /truncated/,
-    ],
+    [() => authoritiesOf({ ...store('trust.jks'), bytes: bytesOf('trust.jks').subarray(0, 99) }), /truncated/],
     [() => authoritiesOf(store('openssl-rc2.p12')), /openssl pkcs12 -legacy/],
     [() => authoritiesOf(store('keytool-trust.p12', 'other')), /password is wrong/],
     [() => authoritiesOf(store('keytool-trust.p12', '')), /needs a password/],

@@ -28,11 +28,7 @@ type StoreKind = 'PEM' | 'PKCS12' | 'JKS'
  * `keyPassword` opens a key that is encrypted by itself. `separateKey` is a file in PEM that counts where the store has no key, so that a
  * listener with a store of its own may leave that of the node as it is. Throws KeyStoreError.
  */
-export function identityOf(
-  store: KeyStore,
-  keyPassword: string,
-  separateKey?: Uint8Array,
-): TlsIdentity {
+export function identityOf(store: KeyStore, keyPassword: string, separateKey?: Uint8Array): TlsIdentity {
   if (kindOf(store) === 'PEM') {
     const key = separateKey === undefined || holdsKey(store.bytes) ? store.bytes : separateKey
     return pemIdentity(store.bytes, key, keyPassword)
@@ -46,21 +42,14 @@ export function identityOf(
   return identity(certificates, key)
 }
 
-const holdsKey = (pem: Uint8Array): boolean =>
-  new TextDecoder().decode(pem).includes('PRIVATE KEY-----')
+const holdsKey = (pem: Uint8Array): boolean => new TextDecoder().decode(pem).includes('PRIVATE KEY-----')
 
 /** From two texts in PEM, which may be one. Throws KeyStoreError. */
-export function pemIdentity(
-  certificates: Uint8Array,
-  key: Uint8Array,
-  keyPassword: string,
-): TlsIdentity {
+export function pemIdentity(certificates: Uint8Array, key: Uint8Array, keyPassword: string): TlsIdentity {
   const text = new TextDecoder().decode(key)
   const found = /-----BEGIN ([A-Z ]*)PRIVATE KEY-----([^]*?)-----END \1PRIVATE KEY-----/.exec(text)
   if (found === null) {
-    throw new KeyStoreError(
-      'it contains no private key; add a PRIVATE KEY block, or set chronik.ssl.key.location',
-    )
+    throw new KeyStoreError('it contains no private key; add a PRIVATE KEY block, or set chronik.ssl.key.location')
   }
   return identity(certificatesIn(certificates), privateKey(broken(found), keyPassword))
 }
@@ -70,15 +59,12 @@ function broken([whole, kind = '', body = '']: readonly string[]): string {
   // With headers, where the breaks mean something.
   if (whole === undefined || body.includes(':')) return whole ?? ''
   const lines = body.replaceAll(/\s/g, '').match(/.{1,64}/g) ?? []
-  return [`-----BEGIN ${kind}PRIVATE KEY-----`, ...lines, `-----END ${kind}PRIVATE KEY-----`].join(
-    '\n',
-  )
+  return [`-----BEGIN ${kind}PRIVATE KEY-----`, ...lines, `-----END ${kind}PRIVATE KEY-----`].join('\n')
 }
 
 /** The certificates of authorities, in PEM. Throws KeyStoreError. */
 export function authoritiesOf(store: KeyStore): Uint8Array {
-  const certificates =
-    kindOf(store) === 'PEM' ? certificatesIn(store.bytes) : unpacked(store).certificates
+  const certificates = kindOf(store) === 'PEM' ? certificatesIn(store.bytes) : unpacked(store).certificates
   if (certificates.length === 0) throw new KeyStoreError('it contains no certificate')
   return pemOf(certificates.map(certificate))
 }
@@ -87,9 +73,7 @@ export function authoritiesOf(store: KeyStore): Uint8Array {
 export function expiryMsOf({ certificates }: TlsIdentity): number {
   const [own] = certificatesIn(certificates)
   // As OpenSSL writes it: `Sep  3 21:40:37 2031 GMT`.
-  const [month = '', day = '', time, year] = certificate(own ?? new Uint8Array()).validTo.split(
-    / +/,
-  )
+  const [month = '', day = '', time, year] = certificate(own ?? new Uint8Array()).validTo.split(/ +/)
   const padded = (number: number | string): string => String(number).padStart(2, '0')
   const date = `${year}-${padded(MONTHS.indexOf(month) + 1)}-${padded(day)}T${time}Z`
   const found = parsePointInTime(date, { nowMs: undefined, offsetMs: () => 0 })
@@ -123,15 +107,11 @@ function unpacked(store: KeyStore, keyPassword?: string): Pkcs12 {
     return isJks ? readJks(bytes, password, keyPassword) : readPkcs12(bytes, password)
   } catch (error) {
     if (error instanceof WrongKeyPassword) {
-      throw new KeyStoreError('its private key has another password; set it as ssl.key.password', {
-        cause: error,
-      })
+      throw new KeyStoreError('its private key has another password; set it as ssl.key.password', { cause: error })
     }
     if (error instanceof WrongPassword) {
       const why = password === '' ? 'it needs a password' : 'the password is wrong'
-      throw new KeyStoreError(`${why}; set the password of this keystore or truststore`, {
-        cause: error,
-      })
+      throw new KeyStoreError(`${why}; set the password of this keystore or truststore`, { cause: error })
     }
     if (!(error instanceof SyntaxError)) throw error
     if (isJks) throw new KeyStoreError(error.message, { cause: error })
@@ -184,10 +164,7 @@ function identity(ders: readonly Uint8Array[], key: KeyObject): TlsIdentity {
     chain.push(issuer)
     last = issuer
   }
-  return {
-    certificates: pemOf(chain),
-    key: Buffer.from(key.export({ format: 'pem', type: 'pkcs8' })),
-  }
+  return { certificates: pemOf(chain), key: Buffer.from(key.export({ format: 'pem', type: 'pkcs8' })) }
 }
 
 function pemOf(certificates: readonly X509Certificate[]): Uint8Array {

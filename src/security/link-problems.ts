@@ -6,10 +6,7 @@ import { AclOperation, AclResource, CLUSTER_NAME, SUBJECT_RESOURCE_PREFIX } from
 type May = (operation: AclOperation, resource: AclResource, name: string) => boolean
 
 /** Removes the names that the principal may not describe, and the problems of which no name remains. */
-export function visibleProblems<Problem extends ReportedProblem>(
-  problems: readonly Problem[],
-  may: May,
-): Problem[] {
+export function visibleProblems<Problem extends ReportedProblem>(problems: readonly Problem[], may: May): Problem[] {
   return problems.flatMap((problem) => {
     const { kind, count } = problem
     if (problem.names.length === 0)

@@ -11,17 +11,12 @@ export interface RuledOperations {
 export const NO_OPERATIONS: RuledOperations = { allowed: 0, denied: 0 }
 
 /** What rules say of an operation. Several of them are joined as bits. */
-export const Ruling = {
-  none: 0,
-  allowed: 1,
-  denied: 2,
-} as const
+export const Ruling = { none: 0, allowed: 1, denied: 2 } as const
 export type Ruling = (typeof Ruling)[keyof typeof Ruling]
 
 const OPERATIONS_END = 16
 
-const setOf = (...operations: readonly number[]): number =>
-  operations.reduce((set, one) => set | (1 << one), 0)
+const setOf = (...operations: readonly number[]): number => operations.reduce((set, one) => set | (1 << one), 0)
 
 const { read, write, alter, describe, describeConfigs, alterConfigs } = AclOperation
 
@@ -44,14 +39,11 @@ export function rulingOf(
 ): number {
   const itself = (1 << operation) | (1 << ALL_OPERATIONS)
   const enough = implied ? ALLOWED_BY[operation]! : itself
-  return (
-    ((denied & itself) === 0 ? 0 : Ruling.denied) | ((allowed & enough) === 0 ? 0 : Ruling.allowed)
-  )
+  return ((denied & itself) === 0 ? 0 : Ruling.denied) | ((allowed & enough) === 0 ? 0 : Ruling.allowed)
 }
 const IMPLIED = { implied: true }
 
-const sideOf = (permission: number): keyof RuledOperations =>
-  permission === Permission.allow ? 'allowed' : 'denied'
+const sideOf = (permission: number): keyof RuledOperations => (permission === Permission.allow ? 'allowed' : 'denied')
 
 export function isRuledBy(
   operations: RuledOperations,

@@ -1,16 +1,7 @@
 // PKCS#12 stores (RFC 7292), with and without a key: as keytool, openssl and others write them. Node.js reads only those with a key.
 
 import { createDecipheriv, createHmac, hash, pbkdf2Sync } from 'node:crypto'
-import {
-  contentOf,
-  type Der,
-  derValues,
-  DerTag,
-  integerOf,
-  objectIdOf,
-  partsOf,
-  placeTag,
-} from './der.ts'
+import { contentOf, type Der, derValues, DerTag, integerOf, objectIdOf, partsOf, placeTag } from './der.ts'
 
 export interface Pkcs12 {
   /** In DER, in their order. */
@@ -162,8 +153,7 @@ function cipherOf(
   return { cipher: cipher.name, key, iv: contentOf(iv, DerTag.octets) }
 }
 
-const unreadable = (id: string): SyntaxError =>
-  new SyntaxError(`it is encrypted with an unsupported algorithm (${id})`)
+const unreadable = (id: string): SyntaxError => new SyntaxError(`it is encrypted with an unsupported algorithm (${id})`)
 
 function iterationsOf(value: Der | undefined): number {
   const count = value === undefined ? 1 : integerOf(value)
@@ -183,8 +173,7 @@ function checkMac(mac: Der, content: Uint8Array, password: string): void {
   })
   const actual = createHmac(facts.name, key).update(content).digest()
   // Nobody who could measure how long this takes chooses what is compared.
-  if (Buffer.compare(actual, expectedBytes) !== 0)
-    throw new WrongPassword('the password does not decrypt it')
+  if (Buffer.compare(actual, expectedBytes) !== 0) throw new WrongPassword('the password does not decrypt it')
 }
 
 /** RFC 7292, appendix B.2. */

@@ -5,8 +5,7 @@ import { PrefixTable } from './prefix-table.ts'
 
 test('it holds what a map holds, in order, and finds every prefix of a name, the longest first', () => {
   const prng = new Prng('prefixes')
-  const text = (): string =>
-    Array.from({ length: 1 + prng.below(7) }, () => 'abc'[prng.below(3)]).join('')
+  const text = (): string => Array.from({ length: 1 + prng.below(7) }, () => 'abc'[prng.below(3)]).join('')
   const map = new Map<string, number>()
   let table = PrefixTable.empty<number>()
   const check = (): void => {

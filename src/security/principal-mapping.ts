@@ -42,9 +42,7 @@ export class PrincipalMapping {
     for (const { pattern, replacement, letters } of this.#rules) {
       if (pattern === undefined) return distinguishedName
       if (!new RegExp(`^(?:${pattern.source})$`).test(distinguishedName)) continue
-      const name = distinguishedName.replace(pattern, (...found: unknown[]) =>
-        expanded(replacement, groupsOf(found)),
-      )
+      const name = distinguishedName.replace(pattern, (...found: unknown[]) => expanded(replacement, groupsOf(found)))
       if (letters === 'L') return name.toLowerCase()
       return letters === 'U' ? name.toUpperCase() : name
     }

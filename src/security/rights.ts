@@ -17,14 +17,7 @@ export const AclOperation = {
 } as const
 export type AclOperation = (typeof AclOperation)[keyof typeof AclOperation]
 
-export const AclResource = {
-  topic: 2,
-  group: 3,
-  cluster: 4,
-  transactionalId: 5,
-  delegationToken: 6,
-  user: 7,
-} as const
+export const AclResource = { topic: 2, group: 3, cluster: 4, transactionalId: 5, delegationToken: 6, user: 7 } as const
 export type AclResource = (typeof AclResource)[keyof typeof AclResource]
 
 /** The one resource of the type `cluster` has this name in access rules. */
@@ -38,26 +31,9 @@ const { delete: remove, describeConfigs, alterConfigs, idempotentWrite } = AclOp
 
 /** What can be done with a resource of each type. */
 export const OPERATIONS_ON: { readonly [Type in AclResource]: readonly AclOperation[] } = {
-  [AclResource.topic]: [
-    read,
-    write,
-    create,
-    remove,
-    alter,
-    describe,
-    describeConfigs,
-    alterConfigs,
-  ],
+  [AclResource.topic]: [read, write, create, remove, alter, describe, describeConfigs, alterConfigs],
   [AclResource.group]: [read, remove, describe, describeConfigs, alterConfigs],
-  [AclResource.cluster]: [
-    create,
-    alter,
-    describe,
-    clusterAction,
-    describeConfigs,
-    alterConfigs,
-    idempotentWrite,
-  ],
+  [AclResource.cluster]: [create, alter, describe, clusterAction, describeConfigs, alterConfigs, idempotentWrite],
   [AclResource.transactionalId]: [write, describe],
   [AclResource.delegationToken]: [describe],
   [AclResource.user]: [AclOperation.createTokens, AclOperation.describeTokens],

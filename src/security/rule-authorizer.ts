@@ -37,15 +37,12 @@ export class RuleAuthorizer implements Authorizer {
     this.#options = options
     this.quiet = {
       allows: (asker, operation, resource, name) =>
-        this.#decides(asker, (rules, ruled) =>
-          this.#allowed(rules, ruled, operation, resource, name),
-        ),
+        this.#decides(asker, (rules, ruled) => this.#allowed(rules, ruled, operation, resource, name)),
       allowsAny: (asker, operation, resource) =>
         this.#decides(
           asker,
           (rules, ruled) =>
-            this.#allowed(rules, ruled, operation, resource, ANY_NAME) ||
-            rules.allowsAny(ruled, operation, resource),
+            this.#allowed(rules, ruled, operation, resource, ANY_NAME) || rules.allowsAny(ruled, operation, resource),
         ),
     }
   }

@@ -52,9 +52,7 @@ export class Sealer {
   /** Throws WrongKey. */
   open(sealed: Uint8Array, about: string): Uint8Array {
     if (sealed.length < HEAD_BYTES + TAG_BYTES || sealed[0] !== VERSION) {
-      throw new WrongKey(
-        'these secrets are corrupt, or were encrypted by a later version of Chronik',
-      )
+      throw new WrongKey('these secrets are corrupt, or were encrypted by a later version of Chronik')
     }
     const salt = sealed.subarray(1, 1 + SALT_BYTES)
     const nonce = sealed.subarray(1 + SALT_BYTES, HEAD_BYTES)
@@ -66,9 +64,7 @@ export class Sealer {
       const content = [decipher.update(sealed.subarray(HEAD_BYTES, end)), decipher.final()]
       return new Uint8Array(Buffer.concat(content))
     } catch {
-      throw new WrongKey(
-        'this key does not decrypt the secrets: they were encrypted with a different one',
-      )
+      throw new WrongKey('this key does not decrypt the secrets: they were encrypted with a different one')
     }
   }
 

@@ -10,8 +10,7 @@ export function securityProtocolOf(text: string): SecurityProtocol | undefined {
   return SECURITY_PROTOCOLS.find((protocol) => protocol === text.trim().toUpperCase())
 }
 
-export const asksForLogin = (protocol: SecurityProtocol = 'PLAINTEXT'): boolean =>
-  protocol.startsWith('SASL_')
+export const asksForLogin = (protocol: SecurityProtocol = 'PLAINTEXT'): boolean => protocol.startsWith('SASL_')
 
 /** Whether people take a listener of this name for one that encrypts or asks for a login. */
 export const promisesSecurity = (listener: string): boolean =>

@@ -34,9 +34,7 @@ export function identityFrom(text: SettingText, files: FilesRead): TlsIdentity |
   if (bytes === undefined) return undefined
   const type = text('ssl.keystore.type')
   const password = text('ssl.keystore.password')
-  return named(path, () =>
-    identityOf({ bytes, type, password }, keyPassword, files.get(text(KEY_FILE))),
-  )
+  return named(path, () => identityOf({ bytes, type, password }, keyPassword, files.get(text(KEY_FILE))))
 }
 
 /** Certificates in PEM; undefined where none are set. Throws KeyStoreError. */

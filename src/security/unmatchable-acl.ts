@@ -20,18 +20,14 @@ export function whyUnmatchable(acl: AccessRule): string | undefined {
       'host names and address ranges are not supported'
     )
   }
-  if (
-    !principal.startsWith(`${ANONYMOUS.type}:`) &&
-    !principal.startsWith(`${TOKEN_BEARER.type}:`)
-  ) {
+  if (!principal.startsWith(`${ANONYMOUS.type}:`) && !principal.startsWith(`${TOKEN_BEARER.type}:`)) {
     return `the principal "${principal}" would match no client: write User:name or ${principalText(TOKEN_BEARER)}`
   }
   const isEveryTopic = name === WILDCARD && patternType === PatternType.literal
   const isSubject = name.startsWith(SUBJECT_RESOURCE_PREFIX) && !name.endsWith(WILDCARD)
   if (resourceType === AclResource.topic && !isEveryTopic && !isSubject && /[^\w.-]/.test(name)) {
     return (
-      `the name "${name}" would match no topic: give one topic, a prefix without *, ` +
-      'or * alone and not as a prefix'
+      `the name "${name}" would match no topic: give one topic, a prefix without *, ` + 'or * alone and not as a prefix'
     )
   }
   return undefined

@@ -37,11 +37,7 @@ async function start(id: number): Promise<void> {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'Token:http',
     },
-    cluster: {
-      raft: peers[id - 1]!,
-      peers,
-      ...(lostDirectory === undefined ? {} : { lostDirectory }),
-    },
+    cluster: { raft: peers[id - 1]!, peers, ...(lostDirectory === undefined ? {} : { lostDirectory }) },
   })
   running.add(node)
 }

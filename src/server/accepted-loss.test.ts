@@ -180,16 +180,16 @@ test('of five nodes two lost their disks: what had most of its replicas there is
   await cluster.pass(2_000)
   assert.match((await whys()).get('t') ?? '', /these nodes must be started first, .*: 3\./)
   const refused = await cluster.settle(
-    cluster.node(5).losses.acceptLoss({
-      newDisks: [],
-      partitions: ['t', 'whole', 'none'].map((topic) => ({ topic, partition: 0 })),
-    }),
+    cluster
+      .node(5)
+      .losses.acceptLoss({
+        newDisks: [],
+        partitions: ['t', 'whole', 'none'].map((topic) => ({ topic, partition: 0 })),
+      }),
   )
   assert.deepEqual(refused?.partitions, [])
   assert.deepEqual(
-    refused.refused.map(
-      ({ why }) => /must be started first|has a leader or does not exist/.exec(why)?.[0],
-    ),
+    refused.refused.map(({ why }) => /must be started first|has a leader or does not exist/.exec(why)?.[0]),
     ['must be started first', ...['whole', 'none'].map(() => 'has a leader or does not exist')],
   )
   await cluster.boot(3)

@@ -9,33 +9,16 @@ import { nodePrincipal } from '../security/principal.ts'
 import { AclOperation, AclResource } from '../security/rights.ts'
 import { accessControl } from './access-control.ts'
 
-const askerOf = (name: string) => ({
-  principal: { type: 'User', name },
-  clientHost: '10.0.0.1',
-  listener: 'PLAINTEXT',
-})
+const askerOf = (name: string) => ({ principal: { type: 'User', name }, clientHost: '10.0.0.1', listener: 'PLAINTEXT' })
 
-function controlled(
-  rules: AccessRules | undefined,
-  configs: Readonly<Record<string, string>> = {},
-) {
+function controlled(rules: AccessRules | undefined, configs: Readonly<Record<string, string>> = {}) {
   const lines: (readonly [message: string, fields: LogFields])[] = []
-  const log = {
-    ...silent,
-    info: (message: string, fields: LogFields = {}) => void lines.push([message, fields]),
-  }
+  const log = { ...silent, info: (message: string, fields: LogFields = {}) => void lines.push([message, fields]) }
   const clock = { ms: 0, nowMs: () => clock.ms, monotonicMs: () => clock.ms }
   const staticBroker = new Map(
-    Object.entries({
-      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      ...configs,
-    }),
+    Object.entries({ 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', ...configs }),
   )
-  const authorizer = accessControl(
-    resolveBrokerConfigs({ staticBroker }),
-    { clock, log },
-    () => rules,
-  )
+  const authorizer = accessControl(resolveBrokerConfigs({ staticBroker }), { clock, log }, () => rules)
   const reads = (name: string, topic = 't'): boolean =>
     authorizer.allows(askerOf(name), AclOperation.read, AclResource.topic, topic)
   return { authorizer, clock, lines, reads }
@@ -69,13 +52,7 @@ test('a refusal is logged once a minute, and what refuses nobody never', () => {
       'authorization denied',
       {
         ...{ event: 'access', principal: 'User:a', host: '10.0.0.1' },
-        ...{
-          action: 'authorize',
-          outcome: 'denied',
-          by: 'User:a',
-          via: 'kafka',
-          listener: askerOf('a').listener,
-        },
+        ...{ action: 'authorize', outcome: 'denied', by: 'User:a', via: 'kafka', listener: askerOf('a').listener },
         ...{ operation: 'read', resource: 'topic', name: 't' },
       },
     ],

@@ -27,10 +27,7 @@ export function accessControl(
   })
 }
 
-function writeRefusal(
-  log: SeldomLog,
-  { asker, operation, resource, ...asked }: AccessRefusal,
-): void {
+function writeRefusal(log: SeldomLog, { asker, operation, resource, ...asked }: AccessRefusal): void {
   const name = shortened(asked.name ?? '*')
   const principal = principalText(asker.principal)
   log.write('info', `${operation} ${resource} ${name} ${principal}`, 'authorization denied', {

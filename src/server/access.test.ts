@@ -100,9 +100,7 @@ class Clients {
 function heldOn(seen: readonly Seen[]): Seen[] {
   return seen.filter(({ node, atMs, what }, i) => {
     if (what !== 'gave records') return false
-    const said = seen
-      .slice(0, i)
-      .filter((one) => one.node === node && (one.what === 'denies' || one.what === 'allows'))
+    const said = seen.slice(0, i).filter((one) => one.node === node && (one.what === 'denies' || one.what === 'allows'))
     const lastAllowed = said.findLastIndex((one) => one.what === 'allows')
     const denied = said[lastAllowed + 1]
     return denied !== undefined && atMs - denied.atMs > HELD_ON_MS_MAX
@@ -149,8 +147,7 @@ for (const seed of [2]) {
     }
     clients.end()
     await cluster.settle(Promise.all(loops))
-    const count = (what: Seen['what']): number =>
-      clients.seen.filter((one) => one.what === what).length
+    const count = (what: Seen['what']): number => clients.seen.filter((one) => one.what === what).length
     assert.ok(count('gave records') > 3, `records were given ${count('gave records')} times`)
     assert.ok(count('refused') > 3, `reads were refused ${count('refused')} times`)
     assert.deepEqual(heldOn(clients.seen), [])

@@ -64,10 +64,7 @@ test('any node answers for the cluster, and does so while another is gone', asyn
   for (let i = 0; i < 12; i++) {
     await at(2).call('produce', { params, body: { partition: i % 6, value: `${i}` } })
   }
-  await at(3).call('resetOffsets', {
-    params: { id: 'g' },
-    body: { topic: 'spread', to: 'earliest' },
-  })
+  await at(3).call('resetOffsets', { params: { id: 'g' }, body: { topic: 'spread', to: 'earliest' } })
   for (const id of IDS) {
     const topic = await at(id).call('topic', { params })
     assert.deepEqual([topic.records, topic.offline, topic.underReplicated], [12, 0, 0])
@@ -103,17 +100,13 @@ test('any node answers for the cluster, and does so while another is gone', asyn
   const kinds = await until('it is on the timeline', async () => {
     const { events } = await at(2).call('events')
     const seen = new Set(events.map(({ kind }) => kind))
-    return ['node', 'topic', 'isr', 'leader-change', 'election'].every((kind) =>
-      seen.has(kind as never),
-    )
+    return ['node', 'topic', 'isr', 'leader-change', 'election'].every((kind) => seen.has(kind as never))
       ? seen
       : undefined
   })
   assert.ok(kinds.has('node'))
   await until('the stream has told', async () =>
-    ['event: cluster', 'event: stats', 'event: event', 'node is down'].every((part) =>
-      stream.text().includes(part),
-    )
+    ['event: cluster', 'event: stats', 'event: event', 'node is down'].every((part) => stream.text().includes(part))
       ? true
       : undefined,
   )

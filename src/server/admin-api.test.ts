@@ -26,8 +26,7 @@ after(async () => {
   rmSync(reports, { recursive: true })
 })
 
-const produce = (name: string, body: object) =>
-  api.call('produce', { params: { name }, body: { value: 'v', ...body } })
+const produce = (name: string, body: object) => api.call('produce', { params: { name }, body: { value: 'v', ...body } })
 
 test('a node whose HTTP listens on all addresses says where others find it', async () => {
   const open = await Chronik.start({ http: { host: '0.0.0.0', port: 0 } })
@@ -103,10 +102,7 @@ test('a group reports the partitions that its lag leaves out', async () => {
   await api.call('createTopic', { body: { name: 'partly', partitions: 3 } })
   for (const partition of [0, 1, 1]) await produce('partly', { partition })
   const params = { id: 'partial' }
-  await api.call('resetOffsets', {
-    params,
-    body: { topic: 'partly', to: 'earliest', partitions: [0] },
-  })
+  await api.call('resetOffsets', { params, body: { topic: 'partly', to: 'earliest', partitions: [0] } })
   const wanted = { lag: 1, uncommitted: { partitions: 2, records: 2 } }
   const offsets = [{ lag: 1 }, { committed: null, end: 2, lag: null }, { committed: null, end: 0 }]
   assert.partialDeepStrictEqual(await api.call('group', { params }), { ...wanted, offsets })
@@ -121,9 +117,7 @@ describe('records', () => {
   const params = { name: 'log' }
   const read = async (query: Record<string, string | number>) => {
     const answer = await api.call('records', { params, query })
-    const texts = answer.records.map(({ value }) =>
-      value !== null && 'text' in value ? value.text : value,
-    )
+    const texts = answer.records.map(({ value }) => (value !== null && 'text' in value ? value.text : value))
     return { ...answer, texts }
   }
 
@@ -186,8 +180,7 @@ test('a group is described, set back and deleted', async () => {
   await api.call('createTopic', { body: { name: 'jobs', partitions: 2 } })
   for (let i = 0; i < 6; i++) await produce('jobs', { partition: i % 2 })
   const params = { id: 'workers/α' }
-  const reset = (body: object) =>
-    api.call('resetOffsets', { params, body: { topic: 'jobs', ...body } })
+  const reset = (body: object) => api.call('resetOffsets', { params, body: { topic: 'jobs', ...body } })
   const dry = await reset({ to: 'latest', dryRun: true })
   assert.deepEqual(
     dry.offsets.map(({ from, to }) => [from, to]),
@@ -218,19 +211,10 @@ test('configs with what they mean, and their changes', async () => {
   assert.ok(configs.every(({ documentation }) => documentation !== ''))
   await api.call('createTopic', { body: { name: 'kept' } })
   const params = { name: 'kept' }
-  const changed = await api.call('changeTopicConfigs', {
-    params,
-    body: { set: { 'retention.ms': '5000' } },
-  })
+  const changed = await api.call('changeTopicConfigs', { params, body: { set: { 'retention.ms': '5000' } } })
   const retention = changed.configs.find(({ name }) => name === 'retention.ms')
-  assert.deepEqual(
-    [retention?.value, retention?.default, retention?.source],
-    ['5000', '604800000', 'topic'],
-  )
-  const refused = await api.refused('changeTopicConfigs', {
-    params,
-    body: { set: { 'retention.ms': 'soon' } },
-  })
+  assert.deepEqual([retention?.value, retention?.default, retention?.source], ['5000', '604800000', 'topic'])
+  const refused = await api.refused('changeTopicConfigs', { params, body: { set: { 'retention.ms': 'soon' } } })
   assert.deepEqual([refused.status, refused.code], [400, 'INVALID_CONFIG'])
 })
 
@@ -254,16 +238,7 @@ test('reports of chaos runs are listed and read, and nothing else is', async () 
   )
   assert.match(await text('chaosReport', 'run-1'), /^\{"scenario":"cascade"/)
   assert.equal(await text('chaosPage', 'run-1'), '<h1>run</h1>')
-  for (const id of [
-    '..',
-    '.',
-    '../run-1',
-    'run-1/../run-1',
-    'report.json',
-    '%2e%2e',
-    '\0',
-    'none',
-  ]) {
+  for (const id of ['..', '.', '../run-1', 'run-1/../run-1', 'report.json', '%2e%2e', '\0', 'none']) {
     const refused = await api.refused('chaosReport', { params: { id } })
     assert.deepEqual([id, refused.status], [id, 404])
   }
@@ -287,40 +262,16 @@ describe("what can't be done is refused, with the reason", () => {
     ['createTopic', { body: { name: 'b', partitions: '3' } }, 400, 'BAD_REQUEST', /whole number/],
     ['createTopic', { body: { name: 'b', foo: 1 } }, 400, 'BAD_REQUEST', /no field foo, but name/],
     ['createTopic', { body: { name: 'b', configs: { a: 1 } } }, 400, 'BAD_REQUEST', /configs\.a: /],
-    [
-      'createTopic',
-      { body: { name: '__consumer_offsets' } },
-      400,
-      'INVALID_TOPIC_EXCEPTION',
-      /internal topic/,
-    ],
+    ['createTopic', { body: { name: '__consumer_offsets' } }, 400, 'INVALID_TOPIC_EXCEPTION', /internal topic/],
     ['createTopic', { body: a }, 409, 'TOPIC_ALREADY_EXISTS', /already exists/],
     ['topic', { params: { name: '../x' } }, 404, 'UNKNOWN_TOPIC_OR_PARTITION', /no topic \.\.\/x/],
     ['topics', { query: { limit: '1e3' } }, 400, 'BAD_REQUEST', /1 to 1000/],
     ['topics', { query: { constructor: 1 } }, 400, 'BAD_REQUEST', /no parameter constructor/],
-    [
-      'addPartitions',
-      { params: a, body: { total: 1 } },
-      400,
-      'INVALID_PARTITIONS',
-      /not an increase/,
-    ],
-    [
-      'deleteRecords',
-      { params: a, body: { partition: 0, before: 9 } },
-      400,
-      'OFFSET_OUT_OF_RANGE',
-      /0/,
-    ],
+    ['addPartitions', { params: a, body: { total: 1 } }, 400, 'INVALID_PARTITIONS', /not an increase/],
+    ['deleteRecords', { params: a, body: { partition: 0, before: 9 } }, 400, 'OFFSET_OUT_OF_RANGE', /0/],
     ['produce', { params: a, body: { value: '\ud800' } }, 400, 'BAD_REQUEST', /well-formed/],
     ['produce', { params: a, body: { value: '*', base64: true } }, 400, 'BAD_REQUEST', /base64/],
-    [
-      'produce',
-      { params: a, body: { value: '', partition: 7 } },
-      404,
-      'UNKNOWN_TOPIC_OR_PARTITION',
-      /0/,
-    ],
+    ['produce', { params: a, body: { value: '', partition: 7 } }, 404, 'UNKNOWN_TOPIC_OR_PARTITION', /0/],
     ['produce', { params: a, body: { value: 'x'.repeat(70_000) } }, 413, 'TOO_LARGE', /65536/],
     ['records', { params: a, query: { time: 'soon' } }, 400, 'BAD_REQUEST', /give a time as/],
     ['records', { params: a, query: { time: '-1' } }, 400, 'BAD_REQUEST', /give a time as/],

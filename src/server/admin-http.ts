@@ -144,9 +144,7 @@ export class AdminHttp {
 
   /** The node serves, as long as `readiness` says so, and operators may look at its cluster and change it. */
   serve(
-    options: WatchingOptions &
-      Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> &
-      ServedBy,
+    options: WatchingOptions & Omit<KafkaAccessOptions, 'watching' | 'reports' | 'registry'> & ServedBy,
     readiness: (when?: ReadyWhen) => Readiness,
   ): void {
     this.#state.readiness = readiness
@@ -166,8 +164,7 @@ export class AdminHttp {
     this.#state.here = async () => {
       // A node that nobody asks does without a client.
       loading ??= import('./kafka-access.ts').then(
-        (module) =>
-          new module.NodeKafkaAccess({ ...options, watching, reports, registry: broker.registry }),
+        (module) => new module.NodeKafkaAccess({ ...options, watching, reports, registry: broker.registry }),
       )
       const kafka = await loading
       return kafka.here
@@ -251,13 +248,7 @@ function refusalLog({ clock, log }: Env): (client: string, reason: string) => vo
   return (client, reason) =>
     quiet.warn('a TLS handshake with a client failed', {
       client,
-      ...failedLoginFields({
-        host: client,
-        listener: 'HTTP',
-        via: 'http',
-        mechanism: 'TLS',
-        reason,
-      }),
+      ...failedLoginFields({ host: client, listener: 'HTTP', via: 'http', mechanism: 'TLS', reason }),
     })
 }
 

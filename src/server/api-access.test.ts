@@ -42,8 +42,7 @@ before(async () => {
   for (const name of ['open', 'hidden']) await api.call('createTopic', { body: { name } })
   await api.call('produce', { params: { name: 'open' }, body: { value: 'v' } })
   const reset = { topic: 'open', to: 'latest' }
-  for (const id of ['mine', 'theirs'])
-    await api.call('resetOffsets', { params: { id }, body: reset })
+  for (const id of ['mine', 'theirs']) await api.call('resetOffsets', { params: { id }, body: reset })
 })
 after(() => node.stop())
 

@@ -19,23 +19,13 @@ let node: Chronik
 let api: ApiCaller
 
 before(async () => {
-  node = await Chronik.start({
-    http: { host: '127.0.0.1', port: 0 },
-    config: { 'offsets.topic.num.partitions': '1' },
-  })
+  node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 }, config: { 'offsets.topic.num.partitions': '1' } })
   api = new ApiCaller(node.http)
   await api.call('createTopic', { body: { name: 'wide', partitions: PARTITIONS } })
   const [host = '', port] = node.bootstrap.split(':')
-  const cluster = new Cluster(nodeEnv({ log: { level: 'warn' } }), {
-    bootstrap: [{ host, port: Number(port) }],
-  })
-  const offsets = Array.from({ length: PARTITIONS }, (_, partition) => ({
-    topic: 'wide',
-    partition,
-    offset: 0,
-  }))
-  for (const id of ['a', 'b', 'c'])
-    await commitOffsets(new Coordinator(cluster, id), id, offsets, NO_MEMBER, 30_000)
+  const cluster = new Cluster(nodeEnv({ log: { level: 'warn' } }), { bootstrap: [{ host, port: Number(port) }] })
+  const offsets = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: 'wide', partition, offset: 0 }))
+  for (const id of ['a', 'b', 'c']) await commitOffsets(new Coordinator(cluster, id), id, offsets, NO_MEMBER, 30_000)
   cluster.close()
 })
 after(() => node.stop())

@@ -29,10 +29,7 @@ async function trailOf(cluster: SimCluster): Promise<Line[]> {
   const { responses } = await cluster.settle(client.send(fetch, 11, fetchRequest('audit', 0)))
   client.close()
   const records = responses[0]?.partitions[0]?.records ?? new Uint8Array(0)
-  return Array.from(
-    dataRecordsIn(records),
-    ({ value }) => JSON.parse(Buffer.from(value!).toString()) as Line,
-  )
+  return Array.from(dataRecordsIn(records), ({ value }) => JSON.parse(Buffer.from(value!).toString()) as Line)
 }
 
 test('who changed what stands in the topic, whichever node was asked', async () => {

@@ -54,9 +54,7 @@ export class AuditTrail {
   }
 
   /** The node serves. Resolves with what ends the trail. */
-  async open(
-    options: NodeClientOptions & { readonly controller: MetadataView },
-  ): Promise<() => Promise<void>> {
+  async open(options: NodeClientOptions & { readonly controller: MetadataView }): Promise<() => Promise<void>> {
     const { topic } = this.#options
     if (topic === '') return () => Promise.resolve()
     const { cluster, producer } = await openClient(options)

@@ -74,9 +74,7 @@ test('what was deleted while no backup ran is said, and what users log in by is 
   await cluster.settle(deleteRecordsBefore(client, [last]))
   await cluster.settle(world.backup({ sealer }).once(), 60_000)
   const opened = await cluster.settle(world.open())
-  const { missed, problems, users } = await cluster.settle(
-    verifyBackup(world.store, opened!, { sealer }),
-  )
+  const { missed, problems, users } = await cluster.settle(verifyBackup(world.store, opened!, { sealer }))
   assert.deepEqual([missed, problems, users], [last.offset - copied, [], 1])
   assert.equal((await cluster.settle(opened!.metadata())).users.size, 0)
   const [partition] = (await cluster.settle(opened!.pieces(new Set([last.topicId])))).values()
@@ -84,10 +82,7 @@ test('what was deleted while no backup ran is said, and what users log in by is 
 
   // Passwords that nobody keeps up to date would come back with it, and users who are gone.
   await cluster.settle(world.backup().once(), 60_000)
-  assert.deepEqual(
-    [opened!.hasSecrets, (await cluster.settle(world.open()))?.hasSecrets],
-    [true, false],
-  )
+  assert.deepEqual([opened!.hasSecrets, (await cluster.settle(world.open()))?.hasSecrets], [true, false])
 })
 
 test('a second process on the same backup ends, and the first one goes on', async () => {
@@ -116,10 +111,7 @@ test('a second process on the same backup ends, and the first one goes on', asyn
   isOver = true
   await cluster.settle(producing)
   for (const run of runs) run.end()
-  assert.deepEqual((await cluster.settle(Promise.all(ends), 60_000)).toSorted(), [
-    'WrittenByOther',
-    'told to end',
-  ])
+  assert.deepEqual((await cluster.settle(Promise.all(ends), 60_000)).toSorted(), ['WrittenByOther', 'told to end'])
   const opened = await cluster.settle(world.open())
   assert.deepEqual(await cluster.settle(world.missing(opened!)), [])
   const { problems } = await cluster.settle(verifyBackup(world.store, opened!, {}))
@@ -156,11 +148,7 @@ test('a topic that it may not read fails a single run, after the other topics we
   const { describe, read } = AclOperation
   const ruleOf = (operation: number, permission: number): AccessRule => ({
     ...{ principal: 'User:ANONYMOUS', host: WILDCARD, permission, operation },
-    ...{
-      resourceType: AclResource.topic,
-      resourceName: 'hidden',
-      patternType: PatternType.literal,
-    },
+    ...{ resourceType: AclResource.topic, resourceName: 'hidden', patternType: PatternType.literal },
   })
   // It sees the topic, and then not even that.
   for (const rule of [ruleOf(describe, Permission.allow), ruleOf(describe, Permission.deny)]) {
@@ -170,9 +158,7 @@ test('a topic that it may not read fails a single run, after the other topics we
     await cluster.settle(world.produce('orders', 1, () => world.acknowledged.length >= wanted))
     const refused = world.backup().once().then(String, String)
     assert.match(await cluster.settle(refused, 60_000), /not authorized to read topic hidden/)
-    const values = await cluster.settle(
-      valuesIn(world.store, (await cluster.settle(world.open()))!),
-    )
+    const values = await cluster.settle(valuesIn(world.store, (await cluster.settle(world.open()))!))
     const last = world.acknowledged.at(-1)!
     assert.equal(values.get(placeKey(last))?.get(last.offset), last.value)
   }

@@ -15,11 +15,7 @@ async function full(t: TestContext, config: Readonly<Record<string, string>>) {
   const lines: string[] = []
   const env = nodeEnv({ log: { level: 'warn' } })
   const log = createLogger({ write: (line) => lines.push(line), level: 'warn' })
-  const node = await Chronik.start({
-    env: { ...env, log },
-    http: { host: '127.0.0.1', port: 0 },
-    config,
-  })
+  const node = await Chronik.start({ env: { ...env, log }, http: { host: '127.0.0.1', port: 0 }, config })
   const [host = '', port] = node.bootstrap.split(':')
   const cluster = new Cluster(env, { bootstrap: [{ host, port: Number(port) }] })
   t.after(async () => {
@@ -40,13 +36,7 @@ test('groups work where no topic fits any more, and each bound is named once', a
   const api = new ApiCaller(node.http)
   await api.call('createTopic', { body: { name: 'only' } })
   const commit = (id: string): Promise<void> =>
-    commitOffsets(
-      new Coordinator(cluster, id),
-      id,
-      [{ topic: 'only', partition: 0, offset: 0 }],
-      NO_MEMBER,
-      5_000,
-    )
+    commitOffsets(new Coordinator(cluster, id), id, [{ topic: 'only', partition: 0, offset: 0 }], NO_MEMBER, 5_000)
   await commit('first')
   // What the cluster made for itself took no room either.
   await api.call('addPartitions', { params: { name: 'only' }, body: { total: 2 } })

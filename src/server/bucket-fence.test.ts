@@ -42,11 +42,7 @@ test('copied directories are fenced while the original is stopped', async () => 
   real.kill()
   const { requests } = world.s3.server
   requests.length = 0
-  await assertHarmless(
-    world,
-    world.cluster('copy', 3).copyFrom(real, 'files'),
-    /copies of its data/,
-  )
+  await assertHarmless(world, world.cluster('copy', 3).copyFrom(real, 'files'), /copies of its data/)
   assert.deepEqual(
     requests.filter((one) => /^(PUT|POST|DELETE)/.test(one)),
     [],

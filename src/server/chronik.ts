@@ -37,23 +37,14 @@ import { openReplication } from './replication.ts'
 import { MOVES_ALONE } from '../admin/node-cluster-admin.ts'
 import { groupMetadata } from '../broker/group-metadata.ts'
 import { declareClusterMetrics } from '../admin/metrics/cluster-metrics.ts'
-import {
-  declareDiskMetrics,
-  declareProcessMetrics,
-  watchLoop,
-} from '../admin/metrics/process-metrics.ts'
+import { declareDiskMetrics, declareProcessMetrics, watchLoop } from '../admin/metrics/process-metrics.ts'
 import { declareShardMetrics } from '../admin/metrics/shard-metrics.ts'
 import { ClusterLeaderMoves } from '../admin/leader-moves.ts'
 import { ownClients } from './own-clients.ts'
 import { dropOrphans } from '../controller/orphans.ts'
 import { Suspects } from '../broker/suspects.ts'
 import { logHappenings } from '../admin/watch/happenings.ts'
-import {
-  checkOptions,
-  type ChronikOptions,
-  DEFAULT_LISTENERS,
-  staticConfigTexts,
-} from './options.ts'
+import { checkOptions, type ChronikOptions, DEFAULT_LISTENERS, staticConfigTexts } from './options.ts'
 import { OnceInSync } from './once-in-sync.ts'
 import { openObjectStorage } from './open-object-storage.ts'
 import { makeFirstUser } from './first-user.ts'
@@ -207,10 +198,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
   const authorizer = options.authorizer ?? accessControl(startConfig, env, rules)
   const early = { env, given, metrics, closing }
   const certificates = await nodeCertificates({ ...early, listeners, http: options })
-  const http = await AdminHttp.open(
-    { ...options, listeners },
-    { ...early, authorizer, certificates },
-  )
+  const http = await AdminHttp.open({ ...options, listeners }, { ...early, authorizer, certificates })
   known.http = http
   closing.add('http', () => http.close())
   const whenRemoved = closing.mark()
@@ -247,11 +235,7 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
   }
 }
 
-async function startParts(
-  asked: ChronikOptions,
-  basis: StartBasis,
-  closing: Closing,
-): Promise<Parts> {
+async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Closing): Promise<Parts> {
   const { dataDir } = basis
   const member = await openMember(asked, basis, closing)
   const { nodeId, options, listeners, levels, metrics, trail, known, env, events } = member
@@ -299,17 +283,7 @@ async function startParts(
   closing.add('suspects', () => suspects.close())
   broker.serve()
   const moves = isCluster ? new ClusterLeaderMoves({ env, host, controller }) : MOVES_ALONE
-  const admin = clusterAdmin({
-    env,
-    nodeId,
-    node,
-    suspects,
-    controller,
-    broker,
-    log,
-    moves,
-    scaling,
-  })
+  const admin = clusterAdmin({ env, nodeId, node, suspects, controller, broker, log, moves, scaling })
   const parts = { env, nodeId, dataDir, admin, losses, controller, broker, host, metrics, events }
   const own = await ownClients({ env, nodeId, broker, cluster: node.cluster })
   const served = { ...parts, calls, listeners: bound, own, cleaner }
@@ -338,11 +312,7 @@ function openGroups(
     controller,
     host,
     shareState,
-  }: {
-    readonly controller: MetadataView
-    readonly host: LogHost
-    readonly shareState: () => ShareStatePort
-  },
+  }: { readonly controller: MetadataView; readonly host: LogHost; readonly shareState: () => ShareStatePort },
   closing: Closing,
 ): GroupCoordinator {
   const groups = new GroupCoordinator({
@@ -373,10 +343,7 @@ function newBroker(
 /** A node that knows no controller is cut off from the majority: its metadata may be old, and nothing can be changed. */
 function readiness({ controllerId }: MetadataView, once: OnceInSync | undefined): Readiness {
   if (controllerId !== undefined) return once?.readiness() ?? { ready: true }
-  return {
-    ready: false,
-    reason: 'no controller is known: a majority of the nodes is down or unreachable',
-  }
+  return { ready: false, reason: 'no controller is known: a majority of the nodes is down or unreachable' }
 }
 
 const auditTrail = (

@@ -32,9 +32,7 @@ class World {
     await this.cluster.create('t', { replicas: 3, configs: TIERED })
     const client = await this.cluster.connect(this.cluster.leaderOf('t')!)
     for (let i = 0; i < 60; i++) {
-      const { errorCode } = await this.cluster.settle(
-        produce(client, 't', batchOf([`${i}${TEXT}`])),
-      )
+      const { errorCode } = await this.cluster.settle(produce(client, 't', batchOf([`${i}${TEXT}`])))
       assert.equal(errorCode, 0)
     }
     client.close()
@@ -55,9 +53,7 @@ class World {
   }
 
   async configure(changes: Readonly<Record<string, string>>): Promise<void> {
-    const configs = Object.entries(changes).map(([name, value]) => ({
-      ...{ name, value, configOperation: 0 },
-    }))
+    const configs = Object.entries(changes).map(([name, value]) => ({ ...{ name, value, configOperation: 0 } }))
     const resources = [{ resourceType: 2, resourceName: 't', configs }]
     const client = await this.cluster.connect(1)
     const answer = await this.cluster.settle(
@@ -83,9 +79,7 @@ test('what retention, the end of tiering and the end of the topic leave in the b
   await world.configure({ 'retention.bytes': '3000000' })
   await cluster.pass(CLEANED_MS)
   assert.deepEqual(told(), { start: 27, local: 'one segment', segments: 3, objects: 3 })
-  await world.configure({
-    ...{ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' },
-  })
+  await world.configure({ ...{ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' } })
   await cluster.pass(CLEANED_MS)
   assert.deepEqual(told(), { start: 54, local: 'one segment', segments: 0, objects: 0 })
   const client = await cluster.connect(1)

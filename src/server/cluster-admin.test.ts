@@ -32,10 +32,9 @@ async function post(path: string, body: unknown): Promise<[status: number, text:
 }
 
 test('the node, its topics and partitions', async () => {
-  const status = (await (await fetch(url('?partitions=true'))).json()) as Record<
-    string,
-    unknown
-  > & { readonly nodes: readonly { readonly bootId: string; readonly version: string }[] }
+  const status = (await (await fetch(url('?partitions=true'))).json()) as Record<string, unknown> & {
+    readonly nodes: readonly { readonly bootId: string; readonly version: string }[]
+  }
   const { bootId, version } = status.nodes[0]!
   assert.match(bootId, /./)
   assert.match(version, /^\d+\.\d+\.\d+/)

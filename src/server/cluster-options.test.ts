@@ -4,21 +4,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
 import { identify } from './members/node-identity.ts'
-import {
-  type ClusterOptions,
-  clusterProblem,
-  clusterWarnings,
-  type ClusterPeer,
-  peersText,
-} from './cluster-options.ts'
+import { type ClusterOptions, clusterProblem, clusterWarnings, type ClusterPeer, peersText } from './cluster-options.ts'
 import { checkOptions, OptionsError } from './options.ts'
 
 const here = { host: '127.0.0.1', port: 9192 }
-const peer = (nodeId: number, host = '127.0.0.1', port = 9191 + nodeId): ClusterPeer => ({
-  nodeId,
-  host,
-  port,
-})
+const peer = (nodeId: number, host = '127.0.0.1', port = 9191 + nodeId): ClusterPeer => ({ nodeId, host, port })
 const three = [peer(1), peer(2), peer(3)]
 const secret = 's'.repeat(16)
 
@@ -61,10 +51,7 @@ test('lists that do not', () => {
 test('an even number works, with a warning', () => {
   assert.deepEqual(clusterWarnings({ raft: here, peers: three }), [])
   const [warning] = clusterWarnings({ raft: here, peers: three.slice(0, 2) })
-  assert.match(
-    warning ?? '',
-    /2 nodes tolerate the loss of 0, no more than a cluster of 1 does; .* loss of 1/,
-  )
+  assert.match(warning ?? '', /2 nodes tolerate the loss of 0, no more than a cluster of 1 does; .* loss of 1/)
 })
 
 test('a missing secret is a warning where clients are authenticated, and so is a weak one', () => {
@@ -120,10 +107,7 @@ test('a list of one peer opens the Raft port only with a secret', async () => {
   const raft = { host: '127.0.0.1', port: 9192 }
   const cluster = { raft, peers: [{ nodeId: 1, ...raft }] }
   const opensPort = async (more: object): Promise<boolean> =>
-    (await simulation.settle(identify({ cluster: { ...cluster, ...more } }, env, '/data'))).options
-      .cluster !== undefined
-  assert.deepEqual(
-    [await opensPort({}), await opensPort({ secret: 'x'.repeat(16) })],
-    [false, true],
-  )
+    (await simulation.settle(identify({ cluster: { ...cluster, ...more } }, env, '/data'))).options.cluster !==
+    undefined
+  assert.deepEqual([await opensPort({}), await opensPort({ secret: 'x'.repeat(16) })], [false, true])
 })

@@ -68,10 +68,7 @@ export const foundersOf = ({ peers = [] }: ClusterOptions): PeerAddress[] =>
   peers.map(({ nodeId, host, port }) => ({ nodeId: asNodeId(nodeId), host, port }))
 
 /** What is wrong with the options of a cluster and what to do about it; undefined where nothing is. */
-export function clusterProblem(
-  nodeId: number | undefined,
-  cluster: ClusterOptions,
-): string | undefined {
+export function clusterProblem(nodeId: number | undefined, cluster: ClusterOptions): string | undefined {
   return (
     (cluster.peers && (listProblem(cluster.peers) ?? founderProblem(nodeId, cluster))) ??
     addressProblem(nodeId, cluster) ??
@@ -124,8 +121,7 @@ function addressProblem(nodeId: number | undefined, cluster: ClusterOptions): st
   if (isWildcard(own.host)) {
     return `raft: other nodes cannot connect to ${hostPort(own)}; give the address at which they reach this node with --advertised-raft`
   }
-  if (own.port === 0)
-    return 'raft: other nodes must find this node after a restart; give a port from 1 to 65535'
+  if (own.port === 0) return 'raft: other nodes must find this node after a restart; give a port from 1 to 65535'
   if (!isLoopback(cluster.raft.host) || isLoopback(own.host)) return undefined
   return `raft: this node advertises ${hostPort(own)}, but it listens on the loopback address ${hostPort(cluster.raft)}`
 }
@@ -148,10 +144,7 @@ function founderProblem(given: number | undefined, cluster: ClusterOptions): str
   const nodeId = own?.nodeId ?? given ?? 1
   if (own === undefined) {
     if (join !== undefined) return undefined
-    const identity =
-      given === undefined && advertisedRaft
-        ? `the address ${hostPort(advertisedRaft)}`
-        : `id ${nodeId}`
+    const identity = given === undefined && advertisedRaft ? `the address ${hostPort(advertisedRaft)}` : `id ${nodeId}`
     return (
       `peers: this node has ${identity}, which is not in the list ${peersText(peers)}; ` +
       `add it as ${nodeId}@host:port, give one of the listed ids, or join a running cluster with --join`
@@ -213,17 +206,12 @@ export function clusterEncryption(
   listeners: readonly { readonly securityProtocol?: SecurityProtocol }[],
 ): Encryption {
   if (given !== 'auto') return given
-  const encrypted = listeners.some(({ securityProtocol = 'PLAINTEXT' }) =>
-    encrypts(securityProtocol),
-  )
+  const encrypted = listeners.some(({ securityProtocol = 'PLAINTEXT' }) => encrypts(securityProtocol))
   return encrypted ? 'preferred' : 'accepted'
 }
 
 /** What works, but probably is not meant. `isSecured`: the node authenticates or authorizes its clients. */
-export function clusterWarnings(
-  { peers = [], join, secret }: ClusterOptions,
-  isSecured = false,
-): string[] {
+export function clusterWarnings({ peers = [], join, secret }: ClusterOptions, isSecured = false): string[] {
   const count = peers.length
   const even =
     `${count} nodes tolerate the loss of ${count / 2 - 1}, no more than a cluster of ${count - 1} does; ` +

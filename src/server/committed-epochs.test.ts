@@ -21,13 +21,8 @@ test('a committed leader epoch is returned if the log confirms it', async () => 
     const partition = { partitionIndex: 0, committedOffset, committedLeaderEpoch }
     const topics = [{ name: 't', partitions: [{ ...partition, committedMetadata: null }] }]
     await cluster.settle(client.send(APIS.OffsetCommit, 8, { groupId: 'g', memberId: '', topics }))
-    const fetched = await cluster.settle(
-      client.send(APIS.OffsetFetch, 7, { groupId: 'g', topics: null }),
-    )
+    const fetched = await cluster.settle(client.send(APIS.OffsetFetch, 7, { groupId: 'g', topics: null }))
     return fetched.topics[0]?.partitions[0]?.committedLeaderEpoch
   }
-  assert.deepEqual(
-    [await stored(2, 1), await stored(3, 1), await stored(4, 2), await stored(4, 3)],
-    [1, -1, 2, -1],
-  )
+  assert.deepEqual([await stored(2, 1), await stored(3, 1), await stored(4, 2), await stored(4, 3)], [1, -1, 2, -1])
 })

@@ -71,12 +71,14 @@ test('certificates are renewed while the node runs, and broken ones change nothi
 
   // Whoever may read configs is not told passwords.
   const cluster = new Cluster(client, { bootstrap: [LISTENER], tls: trust })
-  const described = cluster.anyConnection().then((connection) =>
-    connection.request(describeConfigs, () => ({
-      resources: [{ resourceType: 4, resourceName: '1', configurationKeys: null }],
-      includeSynonyms: true,
-    })),
-  )
+  const described = cluster
+    .anyConnection()
+    .then((connection) =>
+      connection.request(describeConfigs, () => ({
+        resources: [{ resourceType: 4, resourceName: '1', configurationKeys: null }],
+        includeSynonyms: true,
+      })),
+    )
   const answer = await simulation.settle(described)
   const password = answer.results[0]?.configs.find(({ name }) => name === 'ssl.key.password')
   assert.deepEqual([password?.value, password?.isSensitive], [null, true])

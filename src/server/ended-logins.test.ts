@@ -167,8 +167,5 @@ test('whoever is removed or gets another password is out within a second', async
   const served = clients.seen.filter(({ what }) => what === 'served')
   const passwords = new Set(served.map(({ password }) => password))
   assert.ok(passwords.size > 4, `clients were served with ${passwords.size} passwords`)
-  assert.match(
-    lines.join('\n'),
-    /closing connections whose .*event=access principals=User:alice connections=/,
-  )
+  assert.match(lines.join('\n'), /closing connections whose .*event=access principals=User:alice connections=/)
 })

@@ -27,10 +27,7 @@ test('a retry is known for one after its records were deleted and its leader is 
       timeoutMs: 5_000,
     }),
   )
-  assert.deepEqual(
-    [topics[0]?.partitions[0]?.errorCode, topics[0]?.partitions[0]?.lowWatermark],
-    [0, 2],
-  )
+  assert.deepEqual([topics[0]?.partitions[0]?.errorCode, topics[0]?.partitions[0]?.lowWatermark], [0, 2])
   // The followers hear of it, and lose all that they did not make durable.
   await cluster.pass(1_000)
   for (const id of [2, 3]) {
@@ -79,11 +76,7 @@ test('committed offsets follow their coordinator, and go with their topic', asyn
       generationIdOrMemberEpoch: -1,
       memberId: '',
       groupInstanceId: null,
-      topics: ['kept', 'gone'].map((name) => ({
-        name,
-        topicId: ZERO_UUID,
-        partitions: [partition(42)],
-      })),
+      topics: ['kept', 'gone'].map((name) => ({ name, topicId: ZERO_UUID, partitions: [partition(42)] })),
     }),
   )
   assert.deepEqual(
@@ -95,11 +88,7 @@ test('committed offsets follow their coordinator, and go with their topic', asyn
   await cluster.until('it is noticed', () => cluster.partition(survivor, 'kept').isr.length === 2)
   const other = await cluster.connect(survivor)
   await cluster.settle(
-    other.send(deleteTopics, 6, {
-      topics: [{ name: 'gone', topicId: ZERO_UUID }],
-      topicNames: [],
-      timeoutMs: 5_000,
-    }),
+    other.send(deleteTopics, 6, { topics: [{ name: 'gone', topicId: ZERO_UUID }], topicNames: [], timeoutMs: 5_000 }),
   )
   const now = await coordinatorOf(survivor)
   assert.notEqual(now, old)

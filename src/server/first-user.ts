@@ -32,9 +32,7 @@ export async function makeFirstUser(
 ): Promise<void> {
   if (hasHadUsers(controller.image)) {
     if (user !== undefined && controller.image.users.size === 0) {
-      env.log.info(
-        'first.user.file is ignored: the first user is created only once, and it has since been deleted',
-      )
+      env.log.info('first.user.file is ignored: the first user is created only once, and it has since been deleted')
     }
     return
   }
@@ -43,9 +41,7 @@ export async function makeFirstUser(
     if (closed.length > 0) {
       env.log.warn(
         'nobody can authenticate with a password: the cluster has no user yet, and first.user.file is not set',
-        {
-          listeners: closed.map(({ name }) => name).join(),
-        },
+        { listeners: closed.map(({ name }) => name).join() },
       )
     }
     return
@@ -67,19 +63,14 @@ export async function makeFirstUser(
     })
   }
   if (levelOf(controller.image) >= Level.USERS) return make()
-  env.log.warn(
-    'the first user will be created once the feature level of the cluster supports users',
-    {
-      level: levelOf(controller.image),
-      needed: Level.USERS,
-    },
-  )
+  env.log.warn('the first user will be created once the feature level of the cluster supports users', {
+    level: levelOf(controller.image),
+    needed: Level.USERS,
+  })
   const stop = controller.onChange(({ image }) => {
     if (levelOf(image) < Level.USERS) return
     stop()
-    make().catch((error: unknown) =>
-      env.log.error('the first user could not be created', { error: String(error) }),
-    )
+    make().catch((error: unknown) => env.log.error('the first user could not be created', { error: String(error) }))
   })
   closing.add('first user', stop)
 }

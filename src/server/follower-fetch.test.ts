@@ -34,8 +34,7 @@ async function start({ config = {}, level = undefined as number | undefined } = 
     })
     return { answered }
   }
-  const read = async (...args: Parameters<typeof fetch>) =>
-    cluster.settle((await fetch(...args)).answered)
+  const read = async (...args: Parameters<typeof fetch>) => cluster.settle((await fetch(...args)).answered)
   return { cluster, append, fetch, read }
 }
 
@@ -81,10 +80,7 @@ test('a follower that is cut off sends its consumers back, and the leader keeps 
 })
 
 test('only leaders serve without a selector, and while a node runs an earlier version', async () => {
-  for (const options of [
-    { config: { 'replica.selector.class': '' } },
-    { level: Level.MEMBERSHIP - 1 },
-  ]) {
+  for (const options of [{ config: { 'replica.selector.class': '' } }, { level: Level.MEMBERSHIP - 1 }]) {
     const { read } = await start(options)
     assert.deepEqual(await read(1, 'b', 0), served('0:x'))
     assert.deepEqual(await read(2, 'b', 0), REFUSED)

@@ -28,8 +28,7 @@ function operatorOf(cluster: SimCluster): FullCluster {
     segmentBytes: 1024 * KIB,
     deliveryTimeoutMs: 300,
     isFull: async () =>
-      cluster.ids.filter((id) => cluster.node(id).metrics.sum('chronik_storage_full') === 1)
-        .length >= 2,
+      cluster.ids.filter((id) => cluster.node(id).metrics.sum('chronik_storage_full') === 1).length >= 2,
     onMachines: async (remedy) => {
       for (const { files } of hosts) {
         if (remedy === 'enlarge') {
@@ -45,10 +44,7 @@ function operatorOf(cluster: SimCluster): FullCluster {
 
 for (const restarts of [false, true]) {
   test(`each remedy works on a full cluster${restarts ? ' after a power cut' : ''}`, async (t) => {
-    const cluster = SimCluster.off({
-      bounds: { storage: STORAGE },
-      config: { 'offsets.topic.num.partitions': '1' },
-    })
+    const cluster = SimCluster.off({ bounds: { storage: STORAGE }, config: { 'offsets.topic.num.partitions': '1' } })
     const hosts = cluster.ids.map((id) => cluster.host(id))
     for (const host of hosts) {
       const { disk } = host.boot()
@@ -63,9 +59,7 @@ for (const restarts of [false, true]) {
     for (const remedy of REMEDIES) {
       await cluster.settle(operator.fill(), 120_000)
       // The node that is full first goes on as a follower, into half of its reserve, until a second one is full.
-      const [least, second] = hosts
-        .map(({ files }) => files.freeBytes / RESERVE)
-        .toSorted((a, b) => a - b)
+      const [least, second] = hosts.map(({ files }) => files.freeBytes / RESERVE).toSorted((a, b) => a - b)
       assert.ok(least! > 0.45 && second! > 0.75, `${least} and ${second} of the reserve are free`)
       if (restarts) {
         for (const id of cluster.ids) {

@@ -12,9 +12,7 @@ const LARGE = 'x'.repeat(500_000)
 const CHECK_MS = 20_000
 
 test('retention gives full followers room, and goes on for other partitions', async () => {
-  const cluster = await SimCluster.start({
-    config: { 'log.retention.check.interval.ms': String(CHECK_MS) },
-  })
+  const cluster = await SimCluster.start({ config: { 'log.retention.check.interval.ms': String(CHECK_MS) } })
   const configs = { 'segment.bytes': String(MIB), 'retention.bytes': String(2 * MIB) }
   await cluster.create('full', { assignments: [[1, 2, 3]], configs })
   await cluster.create('other', { assignments: [[1]], configs })

@@ -5,12 +5,7 @@ import type { LogId, NodeId } from '../base/brand.ts'
 import { minInSyncOf } from '../base/config/topic-configs.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { VoterSet } from '../base/voter-set.ts'
-import {
-  logIdOf,
-  METADATA_LOG_DIRECTORY,
-  METADATA_LOG_ID,
-  type MetadataImage,
-} from '../controller/metadata-image.ts'
+import { logIdOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID, type MetadataImage } from '../controller/metadata-image.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
 import { membershipOf } from '../controller/reassignment/membership.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
@@ -35,8 +30,7 @@ export interface HeldBy {
 /** The metadata log first; each is described when it is taken. A learner is left out, since no commit waits for it. */
 export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<HeldReplica> {
   const { topics }: MetadataImage = controller.image
-  const metadata =
-    node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
+  const metadata = node.get(METADATA_LOG_ID)?.voterSet ?? new VoterSet([{ nodeId, directoryId: '' }])
   if (metadata.has(nodeId)) {
     const name = METADATA_LOG_DIRECTORY
     yield { id: METADATA_LOG_ID, name, voterSet: metadata, replicas: metadata.nodes, minInSync: 1 }
@@ -49,8 +43,7 @@ export function* heldReplicas({ nodeId, controller, node }: HeldBy): Generator<H
       const { voters, epoch = NO_EPOCH } = membershipOf(partition)
       // The local log knows of a change before the controller does, unless it lags behind the recorded one.
       const group = node.get(id)
-      const voterSet =
-        group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
+      const voterSet = group && group.raft.end.epoch >= epoch ? group.voterSet : new VoterSet(voters)
       if (!voterSet.has(nodeId)) continue
       const { nodes: replicas } = voterSet
       const minInSync = minInSyncOf(config, replicas.length)

@@ -84,9 +84,7 @@ async function assertThrottled(name: OperationName, asked: object): Promise<void
 test('an operation declares the quota of what it may do, and audits no secret', () => {
   for (const [name, { needs, quota, audit, path, body, query }] of ALL) {
     const onTopic =
-      typeof needs === 'object' && 'named' in needs && 'topic' in needs.named
-        ? needs.named.topic
-        : undefined
+      typeof needs === 'object' && 'named' in needs && 'topic' in needs.named ? needs.named.topic : undefined
     if (onTopic === AclOperation.read) assert.equal(quota, 'fetch', name)
     if (onTopic === AclOperation.write) assert.equal(quota, 'produce', name)
     assert.equal(quota === 'none', path === '/session', name)
@@ -103,9 +101,7 @@ test('an operation declares the quota of what it may do, and audits no secret', 
 })
 
 test('no response names a topic or a group that the caller may not describe', async () => {
-  const paths = ALL.filter(
-    ([, { method, text }]) => method === 'GET' && text !== 'text/event-stream',
-  )
+  const paths = ALL.filter(([, { method, text }]) => method === 'GET' && text !== 'text/event-stream')
     // With Describe on the cluster, ListGroups names every group too. The copy of the metadata needs ClusterAction.
     .filter(([name]) => name !== 'groups' && name !== 'metadataCopy')
     .map(([, { path }]) => API_PATH + path.replaceAll(/\{\w+\}/g, 'open'))
@@ -138,10 +134,7 @@ test('a change is audited once, under its caller and interface, without a secret
   audited.length = 0
   const fromConsole = new ApiCaller(node.http, { [CONSOLE_HEADER]: '1' })
   const body = { topic: 'open', to: 'latest' }
-  await fromConsole.call('resetOffsets', {
-    params: { id: 'open' },
-    body: { ...body, dryRun: true },
-  })
+  await fromConsole.call('resetOffsets', { params: { id: 'open' }, body: { ...body, dryRun: true } })
   await fromConsole.call('resetOffsets', { params: { id: 'open' }, body })
   const set = {
     'ssl.key.password': 'sesame',
@@ -178,9 +171,7 @@ test('reading is charged what was scanned, also where a filter keeps nothing', a
     const asked = { params: { name: 'open' }, query: { offset: 0, contains: 'absent' } }
     assert.deepEqual((await api.call('records', asked)).records, [])
     await assertThrottled('records', asked)
-    const refused = await fetch(
-      `http://127.0.0.1:${node.http!.port}${API_PATH}/topics/open/records`,
-    )
+    const refused = await fetch(`http://127.0.0.1:${node.http!.port}${API_PATH}/topics/open/records`)
     assert.match(await refused.text(), /consumer_byte_rate=100 is exceeded/)
     assert.ok(Number(refused.headers.get('retry-after')) > 400)
   })

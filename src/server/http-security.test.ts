@@ -100,9 +100,7 @@ test('who has not logged in is told how, and still sees whether the node is ther
   const refused = await as({}).refused('topics')
   assert.deepEqual([refused.status, refused.code], [401, 'UNAUTHORIZED'])
   assert.match(refused.message, /Authorization: Basic/)
-  assert.deepEqual(await as({}).call('session'), {
-    ...{ principal: null, by: 'nothing', ways: ['password'] },
-  })
+  assert.deepEqual(await as({}).call('session'), { ...{ principal: null, by: 'nothing', ways: ['password'] } })
   assert.equal((await ask('/readyz')).status, 200)
   assert.equal((await ask('/metrics')).status, 401)
   // In plain text there is no more than that.
@@ -163,12 +161,7 @@ test('what is answered for long ends when its reader loses the right, or gets an
 test('the node answers under the names of its certificate, and under no other', async () => {
   const statusAt = async (host: string): Promise<number | undefined> => {
     const trust = { ca: Buffer.from(authority.certificate), servername: 'localhost' }
-    const request = get({
-      ...node.http,
-      ...trust,
-      path: '/api/v1/topics',
-      headers: { ...admin, host },
-    })
+    const request = get({ ...node.http, ...trust, path: '/api/v1/topics', headers: { ...admin, host } })
     const [response] = (await once(request, 'response')) as [IncomingMessage]
     request.destroy()
     return response.statusCode

@@ -43,9 +43,7 @@ function harmSnapshots(cluster: SimCluster, node: number, which = TOPIC_SNAPSHOT
 }
 
 const batch = (sequence: number): Uint8Array =>
-  batchOf([`of ${sequence}`], {
-    producer: { producerId: PRODUCER_ID, producerEpoch: 0, baseSequence: sequence },
-  })
+  batchOf([`of ${sequence}`], { producer: { producerId: PRODUCER_ID, producerEpoch: 0, baseSequence: sequence } })
 
 async function send(cluster: SimCluster, node: number, sequence: number): Promise<number> {
   const client = await cluster.connect(node)
@@ -134,13 +132,7 @@ async function setRetention(cluster: SimCluster, node: number, ms: number): Prom
   const client = await cluster.connect(node)
   const answer = await cluster.settle(
     client.send(APIS.AlterConfigs, 2, {
-      resources: [
-        {
-          resourceType: 2,
-          resourceName: 't',
-          configs: [{ name: 'retention.ms', value: String(ms) }],
-        },
-      ],
+      resources: [{ resourceType: 2, resourceName: 't', configs: [{ name: 'retention.ms', value: String(ms) }] }],
       validateOnly: false,
     }),
   )

@@ -30,8 +30,7 @@ for (const what of ['journal', 'checkpoint'] as const) {
     cluster.kill(3)
     await damage(cluster, 3, what)
     await cluster.boot(3)
-    const whole = () =>
-      lines.some((line) => line.includes('all replicas on this node have recovered'))
+    const whole = () => lines.some((line) => line.includes('all replicas on this node have recovered'))
     await cluster.until('whole', whole, 20_000)
     assert.ok(lines.some((line) => line.includes('the journal is damaged')))
     cluster.kill(1)
@@ -48,9 +47,7 @@ for (const what of ['journal', 'checkpoint'] as const) {
     // It is an ordinary node again.
     cluster.kill(3)
     await cluster.boot(1, 3)
-    await cluster.settle(
-      produce(await cluster.connect(cluster.partition(3, 't').leader!), 't', batchOf(['g'])),
-    )
+    await cluster.settle(produce(await cluster.connect(cluster.partition(3, 't').leader!), 't', batchOf(['g'])))
   })
 }
 
@@ -58,10 +55,7 @@ test('a cluster of two nodes, and the only replica of a topic: refused, with wha
   const two = await SimCluster.start({ nodes: 2 })
   two.kill(2)
   await damage(two, 2, 'journal')
-  assert.match(
-    await two.refusal(2),
-    /two-node cluster a node cannot recover .*Restore the directory/,
-  )
+  assert.match(await two.refusal(2), /two-node cluster a node cannot recover .*Restore the directory/)
 
   const three = await SimCluster.start()
   await three.create('alone', { assignments: [[3]] })
@@ -116,8 +110,7 @@ test('a group of two voters stays suspect, and the status and the log say so', a
   await cluster.until('all others are whole', () => suspects()?.replicas === 1, 20_000)
   assert.deepEqual(suspects(), { replicas: 1, stuck: 1 })
   // The log hears of it at the node's next look at its suspects.
-  const isSaid = () =>
-    lines.some((line) => line.includes('fewer than three replicas cannot recover'))
+  const isSaid = () => lines.some((line) => line.includes('fewer than three replicas cannot recover'))
   await cluster.until('the log says so', isSaid, 2_500)
   assert.equal(cluster.node(1).admin.view().suspects, undefined)
   // What it creates from now on is new, and whole.

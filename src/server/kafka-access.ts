@@ -44,19 +44,7 @@ export class NodeKafkaAccess implements KafkaAccess {
     const { watch, feed } = watching
     const scans = this.#scans
     const links = new LinkedTopics(this.#options.controller, env.clock)
-    return {
-      links,
-      admin,
-      losses,
-      cleaner,
-      timers,
-      kafka: this,
-      watch,
-      feed,
-      reports,
-      scans,
-      registry,
-    }
+    return { links, admin, losses, cleaner, timers, kafka: this, watch, feed, reports, scans, registry }
   }
 
   get cluster(): Cluster {

@@ -17,9 +17,7 @@ test('a leadership is handed over by hand, asked of any node, and comes back by 
   const epoch = cluster.partition(1, 't').leaderEpoch
   // Until the followers have acknowledged for the first time.
   await cluster.pass(300)
-  const moved = await cluster.settle(
-    cluster.node(3).admin.transferLeader({ topic: 't', partition: 0, to: 2 }),
-  )
+  const moved = await cluster.settle(cluster.node(3).admin.transferLeader({ topic: 't', partition: 0, to: 2 }))
   assert.deepEqual(moved, { ok: true, value: { leader: 2, leaderEpoch: epoch + 1 } })
   await cluster.until('all know', () => cluster.leaderOf('t') === 2, 200)
   const back = await cluster.until('it comes back', () => cluster.leaderOf('t') === 1, 11_000)
@@ -47,9 +45,7 @@ test('while a leadership moves, produces are taken or refused, and none ends as 
     moving = true
     const done = Promise.all(clients.map(producing))
     await cluster.pass(100)
-    const moved = await cluster.settle(
-      cluster.node(from).admin.transferLeader({ topic: 't', partition: 0, to }),
-    )
+    const moved = await cluster.settle(cluster.node(from).admin.transferLeader({ topic: 't', partition: 0, to }))
     assert.ok(moved.ok, JSON.stringify(moved))
     await cluster.pass(100)
     moving = false
@@ -64,9 +60,7 @@ test('who is down takes nothing over', async () => {
   await cluster.create('t', { assignments: ALL })
   cluster.kill(2)
   await cluster.until('it is noticed', () => cluster.partition(1, 't').isr.length === 2, 2_000)
-  const moved = await cluster.settle(
-    cluster.node(1).admin.transferLeader({ topic: 't', partition: 0, to: 2 }),
-  )
+  const moved = await cluster.settle(cluster.node(1).admin.transferLeader({ topic: 't', partition: 0, to: 2 }))
   assert.ok(!moved.ok && moved.error.code === 'TARGET_UNFIT', JSON.stringify(moved))
   assert.equal(cluster.leaderOf('t'), 1)
 })
@@ -123,9 +117,7 @@ test('a clean stop hands over first: no moment without a leader that lasts', asy
   const given = await cluster.until('it leads nothing', () => !leaders().includes(1))
   const { nodes } = cluster.node(2).admin.view()
   assert.ok(nodes.every(({ up }) => up))
-  const taken = await cluster.until('others lead', () =>
-    leaders().every((id) => id === 2 || id === 3),
-  )
+  const taken = await cluster.until('others lead', () => leaders().every((id) => id === 2 || id === 3))
   assert.ok(given + taken < 150, `${given} and ${taken} ms`)
   await cluster.settle(stopping)
 })

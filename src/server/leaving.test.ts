@@ -55,9 +55,7 @@ class Stopped {
 
   /** What the node said last that it waits for. */
   waitsFor(id: number): string | undefined {
-    const line = this.#lines.findLast((text) =>
-      text.includes(`node-${id} WARN  controlled shutdown`),
-    )
+    const line = this.#lines.findLast((text) => text.includes(`node-${id} WARN  controlled shutdown`))
     return line?.match(/waitsFor="(.*?)"/)?.[1]
   }
 }
@@ -265,10 +263,7 @@ test('one whose process stood still, while it seemed to be alone, does not take 
   await cluster.pass(1_000)
   network.block('node-1', 'node-2')
   network.block('node-2', 'node-1')
-  await cluster.until(
-    'node 2 seems to be down',
-    () => cluster.node(1).admin.view().nodes[1]?.up === false,
-  )
+  await cluster.until('node 2 seems to be down', () => cluster.node(1).admin.view().nodes[1]?.up === false)
   await cluster.pass(600)
   cluster.host(1).pause()
   network.unblock('node-1', 'node-2')

@@ -83,11 +83,7 @@ export class Leaving {
       lookedMs = nowMs
       spareMs = look.goesAfterMs === undefined ? undefined : seenMs
       const isSpare = spareMs !== undefined && spareMs >= (look.goesAfterMs ?? 0)
-      const own: StopStage = !isSpare
-        ? StopStage.NEEDED
-        : handedOver
-          ? StopStage.HANDED_OVER
-          : StopStage.SPARE
+      const own: StopStage = !isSpare ? StopStage.NEEDED : handedOver ? StopStage.HANDED_OVER : StopStage.SPARE
       const stage: StopStage = machine?.agreeOnStage(own) ?? own
       if (stage === StopStage.HANDED_OVER) return
       if (stage === StopStage.SPARE && !handedOver) {
@@ -103,10 +99,7 @@ export class Leaving {
       }
       if (nowMs >= untilMs) {
         const waited = { event: 'node', waitedMs: waitMs, waitsFor: look.waitsFor }
-        env.log.warn(
-          'stopping now, although partitions may become unavailable without this node',
-          waited,
-        )
+        env.log.warn('stopping now, although partitions may become unavailable without this node', waited)
         return
       }
       const isWaiting = nowMs - (untilMs - waitMs) >= SILENT_MS

@@ -17,11 +17,9 @@ function clusterOf(levels: readonly LevelRange[], config: Record<string, string>
   return cluster
 }
 
-const levelOn = (cluster: SimCluster, id: number): number | undefined =>
-  cluster.node(id).admin.view().level?.inForce
+const levelOn = (cluster: SimCluster, id: number): number | undefined => cluster.node(id).admin.view().level?.inForce
 
-const levelsOf = (cluster: SimCluster): (number | undefined)[] =>
-  cluster.up.map((id) => levelOn(cluster, id))
+const levelsOf = (cluster: SimCluster): (number | undefined)[] => cluster.up.map((id) => levelOn(cluster, id))
 
 async function refusalOf(cluster: SimCluster, id: number, levels: LevelRange): Promise<string> {
   cluster.levels.set(id, levels)
@@ -115,10 +113,7 @@ test('a node that is not upgraded yet says so, and not that there is nothing to 
   for (const id of [1, 2]) {
     const result = await cluster.settle(cluster.node(id).admin.upgrade({ dryRun: false }))
     assert.ok(!result.ok, JSON.stringify(result))
-    assert.match(
-      result.error.message,
-      /^node 1 runs .* supports levels 1 to 2: install this version/,
-    )
+    assert.match(result.error.message, /^node 1 runs .* supports levels 1 to 2: install this version/)
   }
 })
 
@@ -203,10 +198,7 @@ test("Kafka's tools see the levels as a feature, and raise it on any node", asyn
       [1, 1, 1],
     ],
   )
-  assert.match(
-    await update(3, [['chronik.version', 2]]),
-    /^95 chronik.version can't be set to 2: node 2 /,
-  )
+  assert.match(await update(3, [['chronik.version', 2]]), /^95 chronik.version can't be set to 2: node 2 /)
   assert.equal(await update(3, [['chronik.version', 1]]), '0 null')
   await replace(cluster, 2, NOW)
   assert.equal(await update(3, [['chronik.version', 2]], true), '0 null')
@@ -218,15 +210,9 @@ test("Kafka's tools see the levels as a feature, and raise it on any node", asyn
     /^95 metadata/,
   )
   assert.match(await update(1, [['chronik.version', 3]]), /^95 .* supports levels 1 to 2: install/)
-  assert.match(
-    await update(1, [['chronik.version', 2, 2]]),
-    /^95 .* at feature level 1, which is lower/,
-  )
+  assert.match(await update(1, [['chronik.version', 2, 2]]), /^95 .* at feature level 1, which is lower/)
   assert.deepEqual(levelsOf(cluster), [1, 1, 1])
   assert.equal(await update(3, [['chronik.version', 2]]), '0 null')
   assert.deepEqual(await features(3), [1, 2, 2])
-  assert.match(
-    await update(3, [['chronik.version', 1, 3]]),
-    /^95 .* at feature level 2, which cannot be lowered/,
-  )
+  assert.match(await update(3, [['chronik.version', 1, 3]]), /^95 .* at feature level 2, which cannot be lowered/)
 })

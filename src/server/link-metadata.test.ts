@@ -9,12 +9,7 @@ import { alterQuotas, listQuotas } from '../client/admin-quotas.ts'
 import { Cluster } from '../client/cluster.ts'
 import { Producer } from '../client/producer.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
-import {
-  type AccessRule,
-  ALL_OPERATIONS,
-  PatternType,
-  Permission,
-} from '../security/access-rule.ts'
+import { type AccessRule, ALL_OPERATIONS, PatternType, Permission } from '../security/access-rule.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../security/rights.ts'
 import { Chronik } from './chronik.ts'
 import { readAcls, syncAcls } from '../link/metadata/acls.ts'
@@ -68,10 +63,7 @@ const aclsHere = async (): Promise<string> =>
     .join(' ')
 const quotasHere = async () =>
   Object.fromEntries(
-    (await listQuotas(scope.destination)).map(({ entity, values }) => [
-      entity.user,
-      values['producer_byte_rate'],
-    ]),
+    (await listQuotas(scope.destination)).map(({ entity, values }) => [entity.user, values['producer_byte_rate']]),
   )
 const setQuota = (cluster: Cluster, user: string, rate: number | null) =>
   alterQuotas(cluster, { user }, { producer_byte_rate: rate })
@@ -100,11 +92,7 @@ test('the link removes only its own ACLs, and none that promoted topics may need
   await removeAccessRules(scope.source, acls)
   await syncAcls({ ...scope, sourceClusterId: 'another' }, ROUND)
   assert.equal(await aclsHere(), 'both denied group local moved plain')
-  assert.equal(
-    textOf(await syncAcls(scope, { ...ROUND, promoted: ['moved'] })).match(/leaves that to you/g)
-      ?.length,
-    2,
-  )
+  assert.equal(textOf(await syncAcls(scope, { ...ROUND, promoted: ['moved'] })).match(/leaves that to you/g)?.length, 2)
   assert.equal(await aclsHere(), 'both group local moved')
   await addAccessRules(scope.destination, [acl('plain')])
   await syncAcls(scope, ROUND)
@@ -132,11 +120,7 @@ test('ACLs that are left out never give more access than the source gives', asyn
   await addAccessRules(scope.source, first)
   assert.match(textOf(await syncAcls(scope, ROUND)), /closed: it allows nobody/)
   assert.match(await aclsHere(), /closed closed ex excluded/)
-  await addAccessRules(scope.source, [
-    acl('pay-', { ...deny, ...prefix }),
-    acl('pay-b'),
-    acl('free'),
-  ])
+  await addAccessRules(scope.source, [acl('pay-', { ...deny, ...prefix }), acl('pay-b'), acl('free')])
   await removeAccessRules(scope.source, first)
   await syncAcls(scope, { ...ROUND, promoted: ['pay-a', 'exit'] })
   assert.match(await aclsHere(), /ex excluded free/)

@@ -8,13 +8,7 @@ import { failover } from '../link/promotion.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { listGroups } from '../protocol/messages/list-groups.ts'
 import { offsetFetch } from '../protocol/messages/offset-fetch.ts'
-import {
-  commitAt,
-  committedAt,
-  LinkedClusters,
-  rewriteResponses,
-  writeBatch,
-} from './testing/linked.ts'
+import { commitAt, committedAt, LinkedClusters, rewriteResponses, writeBatch } from './testing/linked.ts'
 
 const A = { topic: 'a', partition: 0 }
 
@@ -45,11 +39,7 @@ test('unreadable groups and a taken topic name are reported, also by a failover 
   await source.pass(3_000)
   run.stop()
   await source.pass(60_000)
-  assert.deepEqual(await pair.problems(), [
-    'error topic taken',
-    'error group',
-    'error group bad good',
-  ])
+  assert.deepEqual(await pair.problems(), ['error topic taken', 'error group', 'error group bad good'])
   const { problems } = await settle(failover(pair.process()))
   assert.match(problems[1]!.message, /^stale since 20.*COORDINATOR_LOAD_IN_PROGRESS/)
   assert.deepEqual(await pair.problems(), [])
@@ -58,8 +48,7 @@ test('unreadable groups and a taken topic name are reported, also by a failover 
 test('after a failover the link creates no topic, unless it is started with other topics', async () => {
   const pair = await LinkedClusters.start()
   const { source, to, settle } = pair
-  const linked = async (): Promise<string[]> =>
-    (await settle(describeLinks(to))).map(({ name }) => name)
+  const linked = async (): Promise<string[]> => (await settle(describeLinks(to))).map(({ name }) => name)
   await source.create('a')
   const { run } = pair.link()
   await source.pass(3_000)

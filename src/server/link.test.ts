@@ -16,10 +16,7 @@ test('a link copies a topic, keeps it read-only, and promotes it once the source
   const { source, from, to, settle } = pair
   const assertEqual = async (): Promise<void> => {
     for (const isolation of ['read_committed', 'read_uncommitted'] as const) {
-      assert.deepEqual(
-        await settle(dumpLog(to, A, isolation)),
-        await settle(dumpLog(from, A, isolation)),
-      )
+      assert.deepEqual(await settle(dumpLog(to, A, isolation)), await settle(dumpLog(from, A, isolation)))
     }
   }
   await source.create('a')
@@ -38,13 +35,8 @@ test('a link copies a topic, keeps it read-only, and promotes it once the source
   const topic = { type: 'topic', name: 'a' } as const
   await assert.rejects(settle(writeBatch(to, A, ['x'])), /read-only copy/)
   await assert.rejects(settle(growTopic(to, 'a', 2)), /read-only copy/)
-  await assert.rejects(
-    settle(alterConfig(to, topic, { 'cleanup.policy': 'compact' })),
-    /read-only copy/,
-  )
-  await assert.rejects(settle(deleteRecordsBefore(to, [{ ...A, offset: 3 }])), {
-    error: 'POLICY_VIOLATION',
-  })
+  await assert.rejects(settle(alterConfig(to, topic, { 'cleanup.policy': 'compact' })), /read-only copy/)
+  await assert.rejects(settle(deleteRecordsBefore(to, [{ ...A, offset: 3 }])), { error: 'POLICY_VIOLATION' })
   await settle(alterConfig(to, topic, { 'min.insync.replicas': '1' }))
   await assert.rejects(
     settle(promote(pair.process())),

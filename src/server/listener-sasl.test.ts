@@ -20,9 +20,7 @@ test('two listeners have their own mechanisms, identity providers, audiences and
   const simulation = new Simulation(1)
   const [staff, partners] = [new IdentityProvider(), new IdentityProvider()]
   for (const [host, provider] of Object.entries({ staff, partners })) {
-    simulation
-      .host(host)
-      .answerHttp(443, () => ({ status: 200, headers: {}, body: provider.published }))
+    simulation.host(host).answerHttp(443, () => ({ status: 200, headers: {}, body: provider.published }))
   }
   const env = simulation.host('node').boot()
   const starting = Chronik.start({
@@ -45,9 +43,7 @@ test('two listeners have their own mechanisms, identity providers, audiences and
     const { mechanisms } = await client.send(APIS.SaslHandshake, 1, { mechanism: 'OAUTHBEARER' })
     const token = provider.tokenFor('app', env.clock.nowMs() + 60_000, { claims: { aud } })
     const authBytes = Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`)
-    const { errorCode, sessionLifetimeMs } = await client.send(APIS.SaslAuthenticate, 1, {
-      authBytes,
-    })
+    const { errorCode, sessionLifetimeMs } = await client.send(APIS.SaslAuthenticate, 1, { authBytes })
     return errorCode === 0 ? [mechanisms.join(), sessionLifetimeMs === 5_000] : 'refused'
   }
   const outcome = (...args: Parameters<typeof attempt>) => simulation.settle(attempt(...args))
@@ -92,10 +88,7 @@ test('a security setting that no listener would enforce stops the start', () => 
   const auth = 'listener.name.a.ssl.client.auth'
   assert.throws(check('PLAINTEXT', { [auth]: 'required' }), /uses PLAINTEXT.*set A:SSL/)
   assert.throws(check('SSL', { 'listener.name.a.sasl.enabled.mechanisms': 'PLAIN' }), /A:SASL_SSL/)
-  assert.throws(
-    check('SSL', { 'listener.name.b.sasl.enabled.mechanisms': 'PLAIN' }),
-    /no listener b/,
-  )
+  assert.throws(check('SSL', { 'listener.name.b.sasl.enabled.mechanisms': 'PLAIN' }), /no listener b/)
   assert.throws(check('SSL', { 'listener.name.http.ssl.client.auth': 'required' }), /to requested/)
   assert.throws(check('PLAINTEXT', { 'ssl.client.auth': 'required' }), /SSL listeners only/)
   assert.throws(check('SASL_SSL', { 'ssl.client.auth': 'required' }), new RegExp(`set ${auth}`))

@@ -17,9 +17,7 @@ test('a timestamp in the future keeps a segment on disk for local.retention.ms, 
 
 test('the active segment of a quiet topic is rolled, uploaded and released on every replica', async () => {
   const world = new TieredWorld()
-  const cluster = await world
-    .cluster('node', 3)
-    .begin(2, { ...CONFIGS, 'segment.bytes': '1000000' })
+  const cluster = await world.cluster('node', 3).begin(2, { ...CONFIGS, 'segment.bytes': '1000000' })
   assert.deepEqual(world.objects, [])
   await cluster.sim.pass(SETTLED_MS)
   for (const id of cluster.sim.ids) assert.ok(cluster.localStartOn(id) >= 2, `node ${id}`)

@@ -3,13 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { RawClient } from '../broker/testing/raw-client.ts'
-import {
-  batchOf,
-  fetchRequest,
-  fetchValues,
-  produce,
-  produceRequest,
-} from '../broker/testing/requests.ts'
+import { batchOf, fetchRequest, fetchValues, produce, produceRequest } from '../broker/testing/requests.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
@@ -35,9 +29,7 @@ test('a follower names the leader, and where it is', async () => {
   await cluster.create('t', { assignments: ALL })
   const client = await cluster.connect(2)
   const { topicId } = await metadataOf(cluster, client, 't')
-  const refused = await cluster.settle(
-    client.send(APIS.Produce, 12, produceRequest('t', batchOf(['a']))),
-  )
+  const refused = await cluster.settle(client.send(APIS.Produce, 12, produceRequest('t', batchOf(['a']))))
   const [answer] = refused.responses[0]!.partitionResponses
   assert.equal(answer?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   const leaderEpoch = cluster.partition(1, 't').leaderEpoch
@@ -46,9 +38,7 @@ test('a follower names the leader, and where it is', async () => {
     refused.nodeEndpoints.map(({ nodeId, host, port }) => [nodeId, host, port]),
     [[1, 'node-1', 9092]],
   )
-  const fetched = await cluster.settle(
-    client.send(APIS.Fetch, 16, fetchRequest('t', 0, { topicId })),
-  )
+  const fetched = await cluster.settle(client.send(APIS.Fetch, 16, fetchRequest('t', 0, { topicId })))
   const [partition] = fetched.responses[0]!.partitions
   assert.equal(partition?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
   assert.deepEqual(partition.currentLeader, { leaderId: 1, leaderEpoch })
@@ -71,15 +61,10 @@ test('epochs that a client believes in are compared on the leader', async () => 
       client.send(APIS.ListOffsets, 6, {
         replicaId: -1,
         isolationLevel: 0,
-        topics: [
-          { name: 't', partitions: [{ partitionIndex: 0, currentLeaderEpoch, timestamp: -1 }] },
-        ],
+        topics: [{ name: 't', partitions: [{ partitionIndex: 0, currentLeaderEpoch, timestamp: -1 }] }],
       }),
     )
-    return [
-      fetched.responses[0]?.partitions[0]?.errorCode,
-      listed.topics[0]?.partitions[0]?.errorCode,
-    ]
+    return [fetched.responses[0]?.partitions[0]?.errorCode, listed.topics[0]?.partitions[0]?.errorCode]
   }
   assert.deepEqual(await errors(leaderEpoch), [0, 0])
   const { FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH } = ErrorCode
@@ -108,22 +93,14 @@ test('without a majority: who waits hears within 2 s that it is not known, who c
   cluster.kill(2)
   cluster.kill(3)
   const lostMs = cluster.simulation.nowMs
-  const waiting = await cluster.settle(
-    produce(client, 't', batchOf(['b']), { timeoutMs: 30_000 }),
-    30_000,
-  )
+  const waiting = await cluster.settle(produce(client, 't', batchOf(['b']), { timeoutMs: 30_000 }), 30_000)
   const tookMs = cluster.simulation.nowMs - lostMs
   assert.ok(tookMs <= 2_000, `${tookMs} ms`)
-  const unknown: number[] = [
-    ErrorCode.REQUEST_TIMED_OUT,
-    ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
-  ]
+  const unknown: number[] = [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND]
   assert.ok(unknown.includes(waiting.errorCode), `error ${waiting.errorCode}`)
   for (const acks of [-1, 1]) {
     const since = cluster.simulation.nowMs
-    const later = await cluster.settle(
-      client.send(APIS.Produce, 12, produceRequest('t', batchOf(['c']), { acks })),
-    )
+    const later = await cluster.settle(client.send(APIS.Produce, 12, produceRequest('t', batchOf(['c']), { acks })))
     const [answer] = later.responses[0]!.partitionResponses
     assert.equal(answer?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     assert.equal(answer.currentLeader.leaderId, -1)

@@ -8,13 +8,7 @@ import { resetShareOffsets } from '../client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '../client/share/share-consumer.ts'
 import { acceptAll, replaceDisks } from './testing/lost-disks.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
-import {
-  initialized,
-  SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
-  workOn,
-} from './testing/transaction-script.ts'
+import { initialized, SMALL_INTERNAL_TOPICS, transact, valuesOf, workOn } from './testing/transaction-script.ts'
 
 /** Replaces the disk with the only replica of a topic. */
 async function lose(cluster: SimCluster, topic: string): Promise<void> {
@@ -77,8 +71,6 @@ test('a share group whose state is lost skips nothing: it waits for its offsets 
   const worker = new ShareConsumer(client, WORKERS)
   await assert.rejects(cluster.settle(worker.poll(20_000), 30_000), /has no state/)
   await cluster.settle(worker.close())
-  await cluster.settle(
-    resetShareOffsets(client, 'workers', [{ topic: 't', partition: 0, offset: 1 }]),
-  )
+  await cluster.settle(resetShareOffsets(client, 'workers', [{ topic: 't', partition: 0, offset: 1 }]))
   assert.deepEqual(await cluster.settle(workOn(client, WORKERS, 1), 30_000), ['b'])
 })

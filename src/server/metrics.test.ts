@@ -135,8 +135,7 @@ test('elections have their reasons, and followers their lag', async () => {
   const cluster = await SimCluster.start({ config: { 'auto.leader.rebalance.enable': 'false' } })
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   const client = await cluster.connect(1)
-  const sum = (id: number, name: string, where = {}) =>
-    cluster.node(id).metrics.sum(`chronik_${name}`, where)
+  const sum = (id: number, name: string, where = {}) => cluster.node(id).metrics.sum(`chronik_${name}`, where)
   assert.ok(sum(1, 'leader_changes_total') >= 1)
   assert.equal((await cluster.settle(produce(client, 't', batchOf(['a'])))).errorCode, 0)
   const commits = cluster.node(1).metrics.observations('chronik_commit_duration_seconds')
@@ -157,9 +156,7 @@ test('elections have their reasons, and followers their lag', async () => {
   await cluster.until('it has caught up', () => sum(1, 'follower_lag_records') === 0)
 
   const before = sum(2, 'elections_total', { reason: 'transfer' })
-  const moved = await cluster.settle(
-    cluster.node(1).admin.transferLeader({ topic: 't', partition: 0, to: 2 }),
-  )
+  const moved = await cluster.settle(cluster.node(1).admin.transferLeader({ topic: 't', partition: 0, to: 2 }))
   assert.ok(moved.ok, JSON.stringify(moved))
   assert.equal(sum(2, 'elections_total', { reason: 'transfer' }), before + 1)
   cluster.kill(2)

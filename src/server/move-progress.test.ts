@@ -16,8 +16,7 @@ test('the progress of a move follows the bytes, however much the records differ 
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1]] })
   const producer = new Producer(sim.client(), { lingerMs: 0 })
-  const send = (bytes: number) =>
-    producer.send({ topic: 't', partition: 0, key: null, value: Buffer.alloc(bytes) })
+  const send = (bytes: number) => producer.send({ topic: 't', partition: 0, key: null, value: Buffer.alloc(bytes) })
   for (let i = 0; i < 40; i++) await sim.settle(send(100_000))
   await sim.settle(Promise.all(Array.from({ length: 500 }, () => send(1))))
   // While the learner is slow to respond, the leader tries its newest records on it.
@@ -46,19 +45,14 @@ test('after an undone removal, internal topics grow back onto the dead node only
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1, 2]] })
   const offsets = [{ topic: 't', partition: 0, offset: 0 }]
-  await sim.settle(
-    commitOffsets(new Coordinator(sim.client(), 'g'), 'g', offsets, NO_MEMBER, 9_000),
-  )
+  await sim.settle(commitOffsets(new Coordinator(sim.client(), 'g'), 'g', offsets, NO_MEMBER, 9_000))
   const replicas = () => sim.partition(1, OFFSETS_TOPIC).replicas.toSorted().join()
   sim.kill(3)
   await sim.pass(1_000)
   const { scaling } = sim.node(1).admin
   assert.ok((await sim.settle(scaling.removeNode(3))).ok)
   await sim.until('the replica is dropped', () => replicas() === '1,2')
-  await sim.until(
-    'the voters shrink',
-    () => moves.metadata.image.metadataGroup?.voters.length === 1,
-  )
+  await sim.until('the voters shrink', () => moves.metadata.image.metadataGroup?.voters.length === 1)
   assert.ok((await sim.settle(scaling.keepNode(3))).ok)
   await sim.pass(2_000)
   assert.deepEqual((await sim.settle(scaling.reassignments())).moves, [])

@@ -11,12 +11,7 @@ import { acceptAll, replaceDisks } from './testing/lost-disks.ts'
 import { Moves } from './testing/moves.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 import { SETTLED_MS, TieredWorld } from './testing/tiered-cluster.ts'
-import {
-  initialized,
-  SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
-} from './testing/transaction-script.ts'
+import { initialized, SMALL_INTERNAL_TOPICS, transact, valuesOf } from './testing/transaction-script.ts'
 
 async function started(nodes: number) {
   const sim = SimCluster.off({ nodes, config: SMALL_INTERNAL_TOPICS })
@@ -69,19 +64,12 @@ test('a throttled learner is outside the ISR, a cancellation deletes it, and a m
   for (let i = 0; i < 40; i++) await sim.settle(send('x', 10_000))
   const limit = (side: string, node: number, rate: string | null) =>
     sim.settle(
-      alterConfig(
-        client,
-        { type: 'broker', name: String(node) },
-        { [`${side}.replication.throttled.rate`]: rate },
-      ),
+      alterConfig(client, { type: 'broker', name: String(node) }, { [`${side}.replication.throttled.rate`]: rate }),
     )
   await limit('leader', 1, '10000')
   await moves.begin('t', [1, 2])
   await sim.pass(2_000)
-  assert.deepEqual(
-    [moves.disksWith('t'), sim.partition(1, 't').isr, sim.partition(2, 't').isr],
-    [[1, 2], [1], [1]],
-  )
+  assert.deepEqual([moves.disksWith('t'), sim.partition(1, 't').isr, sim.partition(2, 't').isr], [[1, 2], [1], [1]])
   assert.ok(moves.replica(2, moves.logId('t'))!.raft.end.offset <= 4)
   await moves.begin('t', null)
   await moves.onlyOn('t', [1])
@@ -111,10 +99,7 @@ test('a joined node learns the metadata, and takes over a coordinator shard', as
   const place = { topic: 't', partition: 0 }
   await sim.settle(commitOffsets(coordinator, 'g', [{ ...place, offset: 7 }], NO_MEMBER, 5_000))
   await sim.join(4)
-  assert.equal(
-    moves.replica(4, METADATA_LOG_ID)!.raft.voters.has(sim.node(4).nodeId as never),
-    false,
-  )
+  assert.equal(moves.replica(4, METADATA_LOG_ID)!.raft.voters.has(sim.node(4).nodeId as never), false)
   for (const replicas of [[4], [1]]) {
     await moves.move(OFFSETS_TOPIC, replicas)
     await moves.onlyOn(OFFSETS_TOPIC, replicas)

@@ -9,12 +9,7 @@ const ids = (text: string) => [...text].map((id) => asNodeId(Number(id)))
 
 /** Node 1 asks; each group is a string of ids. */
 function nodes(up: string, { staying = up, told = '', members = '2345' } = {}): Others {
-  return {
-    up: new Set(ids(up)),
-    staying: new Set(ids(staying)),
-    told: new Set(ids(told)),
-    members: ids(members),
-  }
+  return { up: new Set(ids(up)), staying: new Set(ids(staying)), told: new Set(ids(told)), members: ids(members) }
 }
 
 const log = (others: string, { minInSync = 1, inSync = others as string | undefined } = {}) => ({
@@ -71,8 +66,5 @@ test('during a change of voters, a replica is needed if either of its sets needs
   const joint = { nodeId: asNodeId(1), sets: [ids('123'), ids('124')] }
   assert.equal(needInEachSet(joint, log('234'), nodes('234')), 'spare')
   assert.equal(needInEachSet(joint, log('234', { inSync: '23' }), nodes('234')), 'needed')
-  assert.equal(
-    needInEachSet({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')),
-    'spare',
-  )
+  assert.equal(needInEachSet({ ...joint, sets: [ids('123'), ids('234')] }, log('234'), nodes('23')), 'spare')
 })

@@ -55,10 +55,7 @@ export function needInEachSet(
     .filter((set) => set.includes(nodeId))
     .map((set) => {
       const others = set.filter((node) => node !== nodeId)
-      return needOf(
-        { others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) },
-        nodes,
-      )
+      return needOf({ others, minInSync, inSync: inSync?.filter((node) => set.includes(node)) }, nodes)
     })
   return BY_URGENCY.find((need) => needs.includes(need)) ?? 'spare'
 }

@@ -94,10 +94,7 @@ test('the old disk, should it turn up again, takes no part and ends its process'
   cluster.begin(3).catch(() => undefined)
   const { fatals } = cluster.host(3)
   await cluster.until('it ends', () => fatals.length > 0, 5_000)
-  assert.match(
-    fatals.join(),
-    /declared lost and replaced by another directory .* must not be used again/,
-  )
+  assert.match(fatals.join(), /declared lost and replaced by another directory .* must not be used again/)
   // One more goes, and nobody counts the old disk in its place.
   cluster.kill(3)
   cluster.kill(2)

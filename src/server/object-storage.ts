@@ -106,8 +106,7 @@ export class ObjectStorage {
       ...bounds,
       clusterId: controller.image.clusterId,
       partitions: () => copied(broker.partitions, this.#tiers),
-      bytesPerSecond: () =>
-        controller.brokerConfigs()['remote.log.manager.copy.max.bytes.per.second'],
+      bytesPerSecond: () => controller.brokerConfigs()['remote.log.manager.copy.max.bytes.per.second'],
       isBusy: () => broker.isBusy,
     })
     closing.add('copying to the object store', () => copying.close())
@@ -209,8 +208,7 @@ function leaseMetadata(controller: MetadataView): LeaseMetadata {
       return controller.image.brokers.size
     },
     catchUp: async () => (await controller.catchUp()).errorCode === ErrorCode.NONE,
-    change: async (change) =>
-      (await controller.changeBucketLease(change)).errorCode === ErrorCode.NONE,
+    change: async (change) => (await controller.changeBucketLease(change)).errorCode === ErrorCode.NONE,
   }
 }
 

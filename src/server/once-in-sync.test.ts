@@ -13,9 +13,7 @@ test('a node that comes back is ready before it has caught up, and in sync once 
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   await cluster.create('elsewhere', { assignments: [[1, 2]] })
-  await cluster.until('all are in sync', () =>
-    cluster.ids.every((id) => isReady(cluster, id, true)),
-  )
+  await cluster.until('all are in sync', () => cluster.ids.every((id) => isReady(cluster, id, true)))
   cluster.kill(3)
   const client = await cluster.connect(1)
   for (let i = 0; i < 8; i++) {

@@ -40,11 +40,7 @@ export function clusterAdmin(parts: {
 
 function factsOf(
   of: NodeId,
-  here: {
-    readonly nodeId: NodeId
-    readonly node: MultiRaft
-    readonly controller: MetadataView
-  },
+  here: { readonly nodeId: NodeId; readonly node: MultiRaft; readonly controller: MetadataView },
 ): PeerFacts {
   const { nodeId, node, controller } = here
   const { brokers, draining } = controller.image

@@ -13,10 +13,7 @@ export function isOpen({ name, securityProtocol }: ListenerOptions, config: Conf
 }
 
 /** Whether one from `host` can get in so. */
-export function letsIn(
-  listeners: readonly ListenerOptions[],
-  config: ConfigTexts,
-): (host: string) => boolean {
+export function letsIn(listeners: readonly ListenerOptions[], config: ConfigTexts): (host: string) => boolean {
   const open = listeners.filter((listener) => isOpen(listener, config))
   const isOpenToAll = open.some(({ host }) => !isLoopback(host))
   return (host) => isOpenToAll || (open.length > 0 && isLoopback(host))

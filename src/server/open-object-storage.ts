@@ -22,26 +22,18 @@ export async function openObjectStorage(
     import('./object-storage.ts'),
   ])
   const folder = `${parts.controller.image.clusterId}/`
-  const store = await opening
-    .openObjectStore(config, env, `${folder}store-check/`)
-    .catch((error: unknown) => {
-      throw error instanceof ObjectStoreError ? new OptionsError(error.message) : error
-    })
-  if (store === undefined) return undefined
-  const opened = new storage.ObjectStorage({
-    ...parts,
-    store: new MeteredStore(store, counts, env.clock),
+  const store = await opening.openObjectStore(config, env, `${folder}store-check/`).catch((error: unknown) => {
+    throw error instanceof ObjectStoreError ? new OptionsError(error.message) : error
   })
+  if (store === undefined) return undefined
+  const opened = new storage.ObjectStorage({ ...parts, store: new MeteredStore(store, counts, env.clock) })
   const stop = upkeep.startStoreUpkeep(store, folder, env, () => opened.mayWrite())
   parts.closing.add('upkeep of the object store', stop)
   return opened
 }
 
 /** Nothing else says that this node copies nothing, keeps everything on its disk, and can't read what others let go of. */
-function tellOnceMissed({
-  controller,
-  env,
-}: Pick<ObjectStorageOptions, 'controller' | 'env'>): () => void {
+function tellOnceMissed({ controller, env }: Pick<ObjectStorageOptions, 'controller' | 'env'>): () => void {
   let isTold = false
   const tell = (): void => {
     if (isTold || controller.image.tiers.size === 0) return

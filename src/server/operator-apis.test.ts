@@ -52,10 +52,7 @@ test('operators see the voters of the metadata, and bring leaders home', async (
   }
 
   const client = await cluster.connect(3)
-  const elect = async (
-    topicPartitions: { topic: string; partitions: number[] }[] | null,
-    electionType = 0,
-  ) => {
+  const elect = async (topicPartitions: { topic: string; partitions: number[] }[] | null, electionType = 0) => {
     const { errorCode, replicaElectionResults } = await cluster.settle(
       client.send(electLeaders, 2, { electionType, topicPartitions, timeoutMs: 5_000 }),
     )
@@ -79,9 +76,7 @@ test('operators see the voters of the metadata, and bring leaders home', async (
   await cluster.until('it is noticed', () => cluster.partition(3, 't').isr.length === 2)
   assert.deepEqual(await elect(null), [0, 't-0 80'])
 
-  const listed = await cluster.settle(
-    client.send(listPartitionReassignments, 0, { timeoutMs: 1_000, topics: null }),
-  )
+  const listed = await cluster.settle(client.send(listPartitionReassignments, 0, { timeoutMs: 1_000, topics: null }))
   assert.deepEqual([listed.errorCode, listed.topics], [0, []])
   const controllerOf = () => cluster.node(3).admin.view().controller.leader
   await cluster.until('another is controller', () => [2, 3].includes(controllerOf() ?? -1))

@@ -100,9 +100,7 @@ const HELD_BY_OPTIONS: Readonly<Record<string, keyof ChronikOptions>> = {
   'broker.rack': 'rack',
 }
 
-export const DEFAULT_LISTENERS: readonly ListenerOptions[] = [
-  { name: 'PLAINTEXT', host: '127.0.0.1', port: 0 },
-]
+export const DEFAULT_LISTENERS: readonly ListenerOptions[] = [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 0 }]
 
 /** Throws OptionsError for an unknown or invalid config, listeners that can't be told apart, and a list of peers that can't work. */
 export function checkOptions({
@@ -123,25 +121,19 @@ export function checkOptions({
   const names = new Set(listeners.map(({ name }) => name))
   if (names.size < listeners.length) throw new OptionsError('listeners: two have the same name')
   const problem =
-    sharedAddress({ listeners, http, cluster }) ??
-    (cluster === undefined ? undefined : clusterProblem(nodeId, cluster))
+    sharedAddress({ listeners, http, cluster }) ?? (cluster === undefined ? undefined : clusterProblem(nodeId, cluster))
   if (problem !== undefined) throw new OptionsError(problem)
   for (const [name, option] of Object.entries(HELD_BY_OPTIONS)) {
     if (Object.hasOwn(config, name)) throw new OptionsError(`config ${name}: give it as ${option}`)
   }
   const texts = new Map(Object.entries(config))
   const refused =
-    validateBrokerConfigs(texts) ??
-    securityProblem(listeners, texts) ??
-    clusterEncryptionProblem(cluster, texts)
+    validateBrokerConfigs(texts) ?? securityProblem(listeners, texts) ?? clusterEncryptionProblem(cluster, texts)
   if (refused !== undefined) throw new OptionsError(refused)
   return texts
 }
 
-function clusterEncryptionProblem(
-  cluster: ClusterOptions | undefined,
-  texts: ConfigTexts,
-): string | undefined {
+function clusterEncryptionProblem(cluster: ClusterOptions | undefined, texts: ConfigTexts): string | undefined {
   if (cluster === undefined || cluster.secret !== undefined) return undefined
   if (texts.get('chronik.cluster.encryption') !== 'required') return undefined
   return (
@@ -190,10 +182,7 @@ export function staticConfigTexts(
     ...given,
     ['node.id', String(node.nodeId)],
     ['log.dirs', node.dataDir],
-    [
-      'listeners',
-      node.listeners.map(({ name, host, port }) => addressText(name, host, port)).join(),
-    ],
+    ['listeners', node.listeners.map(({ name, host, port }) => addressText(name, host, port)).join()],
     [
       'advertised.listeners',
       advertised
@@ -204,9 +193,7 @@ export function staticConfigTexts(
     ],
     [
       'listener.security.protocol.map',
-      node.listeners
-        .map(({ name, securityProtocol = 'PLAINTEXT' }) => `${name}:${securityProtocol}`)
-        .join(),
+      node.listeners.map(({ name, securityProtocol = 'PLAINTEXT' }) => `${name}:${securityProtocol}`).join(),
     ],
     ...(node.rack === undefined ? [] : ([['broker.rack', node.rack]] as const)),
   ])

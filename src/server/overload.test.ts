@@ -53,11 +53,7 @@ const epochMax = (cluster: SimCluster): number =>
 const MACHINES = {
   'syncs of 100 ms': { slowness: 400, runMs: 0, holdMs: 0 },
   'syncs of 250 ms': { slowness: 1_000, runMs: 0, holdMs: 0 },
-  'processors that are elsewhere for three quarters of the time': {
-    slowness: 1,
-    runMs: 100,
-    holdMs: 300,
-  },
+  'processors that are elsewhere for three quarters of the time': { slowness: 1, runMs: 100, holdMs: 300 },
 }
 
 for (const [what, machine] of Object.entries(MACHINES)) {

@@ -24,8 +24,5 @@ export async function ownClients(parts: {
   const inner = new InnerNetwork(env.timers)
   await inner.listen(HERE, (connection) => broker.acceptNode(nodeId, connection))
   cluster.takeClients((from, connection) => broker.acceptNode(from, connection))
-  return {
-    connect: (to, timeoutMs) =>
-      to === nodeId ? inner.connect(HERE) : cluster.connectClient(to, timeoutMs),
-  }
+  return { connect: (to, timeoutMs) => (to === nodeId ? inner.connect(HERE) : cluster.connectClient(to, timeoutMs)) }
 }

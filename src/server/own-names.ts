@@ -37,10 +37,10 @@ export async function onceNamed<T>(
       const reason = reasonToWait(error, address)
       if (reason === undefined || clock.monotonicMs() - sinceMs >= WAIT_MS_MAX) throw error
       if (reason !== said) {
-        log.warn(
-          'the node cannot open its port until its host name resolves to this machine; retrying',
-          { address: hostPort(address), reason },
-        )
+        log.warn('the node cannot open its port until its host name resolves to this machine; retrying', {
+          address: hostPort(address),
+          reason,
+        })
         onWaiting(reason)
         said = reason
       }
@@ -50,11 +50,7 @@ export async function onceNamed<T>(
 }
 
 /** The network of a member, whose ports are opened so; that of a node by itself, where a name is more likely mistyped, as it is. */
-export function ownNetwork(
-  env: Env,
-  isMember: boolean,
-  onWaiting: (reason: string) => void,
-): Network {
+export function ownNetwork(env: Env, isMember: boolean, onWaiting: (reason: string) => void): Network {
   const { network } = env
   if (!isMember) return network
   return {

@@ -50,15 +50,11 @@ test('a pause that lasts holds batches once, and then they are refused', async (
   for (const node of [2, 3]) sim.kill(node)
   const refusedAfterMs = async (): Promise<number> => {
     const sentMs = sim.simulation.nowMs
-    const { responses } = await sim.settle(
-      client.send(produce, 9, produceRequest('t', batchOf(['a']))),
-    )
+    const { responses } = await sim.settle(client.send(produce, 9, produceRequest('t', batchOf(['a']))))
     assert.equal(responses[0]!.partitionResponses[0]!.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return sim.simulation.nowMs - sentMs
   }
-  const closed = assert.rejects(
-    withoutAcks.send(produce, 9, produceRequest('t', batchOf(['b']), { acks: 0 })),
-  )
+  const closed = assert.rejects(withoutAcks.send(produce, 9, produceRequest('t', batchOf(['b']), { acks: 0 })))
   const heldMs = await refusedAfterMs()
   assert.ok(heldMs > HOLD_MS_MAX / 2 && heldMs < 2 * HOLD_MS_MAX, `${heldMs} ms`)
   assert.ok((await refusedAfterMs()) < HOLD_MS_MAX / 2)

@@ -15,10 +15,7 @@ import { BASE_TIMESTAMP_AT, BATCH_HEADER_BYTES } from '../records/batch-header.t
 import { sealBatch } from '../records/build.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 
-const LIMITS = [2n ** 63n - 1n, 2n ** 63n - 2n, 2n ** 53n, 2n ** 53n - 1n].flatMap((one) => [
-  one,
-  -one - 1n,
-])
+const LIMITS = [2n ** 63n - 1n, 2n ** 63n - 2n, 2n ** 53n, 2n ** 53n - 1n].flatMap((one) => [one, -one - 1n])
 /** Stands in for a limit, which the encoder would refuse, until the frame is written. */
 const MARK = 0x12_3456_789a_bc
 const MARK_BYTES = Buffer.from('0000123456789abc', 'hex')
@@ -28,8 +25,7 @@ function* int64sIn(node: TypeNode, version: number, field?: Field): Iterable<Fie
   if (node.kind === 'nullable') yield* int64sIn(node.inner, version, field)
   else if (node.kind === 'array') yield* int64sIn(node.element, version, field)
   else if (node.kind === 'struct') {
-    for (const one of node.fields)
-      if (hasField(one, version)) yield* int64sIn(one.type, version, one)
+    for (const one of node.fields) if (hasField(one, version)) yield* int64sIn(one.type, version, one)
   } else if (node.kind.startsWith('int64') && field !== undefined) yield field
 }
 
@@ -73,22 +69,14 @@ async function oneNode() {
 
 test('every int64 field of every request takes the limits of its type', async () => {
   const { cluster, client, errors } = await oneNode()
-  const { topics } = await cluster.settle(
-    client.send(APIS.Metadata, 12, { topics: [{ name: 't' }] }),
-  )
+  const { topics } = await cluster.settle(client.send(APIS.Metadata, 12, { topics: [{ name: 't' }] }))
   await cluster.settle(client.send(APIS.FindCoordinator, 0, { key: 'g' }))
   await cluster.settle(client.send(APIS.FindCoordinator, 1, { key: 'x', keyType: 1 }))
   await cluster.pass(2_000)
   const producer = { transactionalId: 'x', transactionTimeoutMs: 60_000 }
   assert.equal((await cluster.settle(client.send(APIS.InitProducerId, 4, producer))).errorCode, 0)
   const given = {
-    ...{
-      name: 't',
-      topic: 't',
-      topicId: topics[0]?.topicId,
-      groupId: 'g',
-      v3AndBelowTransactionalId: 'x',
-    },
+    ...{ name: 't', topic: 't', topicId: topics[0]?.topicId, groupId: 'g', v3AndBelowTransactionalId: 'x' },
     ...{ acks: -1, records: batchOf(['a']), maxBytes: 1_000, partitionMaxBytes: 1_000 },
   }
   const tried = new Set<string>()
@@ -105,10 +93,7 @@ test('every int64 field of every request takes the limits of its type', async ()
           client.write(Buffer.from(frame))
           const answer = await cluster.settle(client.nextFrame(1)).catch(() => assert.fail(what))
           const codes: number[] = []
-          errorFinder(api.response.node)(
-            decodeResponse(api, version, answer).body,
-            (code) => void codes.push(code),
-          )
+          errorFinder(api.response.node)(decodeResponse(api, version, answer).body, (code) => void codes.push(code))
           assert.ok(!codes.includes(ErrorCode.UNKNOWN_SERVER_ERROR), what)
           if (api === APIS.OffsetCommit) assert.deepEqual(codes, [], what)
         }
@@ -132,24 +117,16 @@ test('every int64 field of every request takes the limits of its type', async ()
 test('with one replica, a timeout of 0 is enough to produce and to delete records', async () => {
   const { cluster, client } = await oneNode()
   for (const [i, acks] of [1, -1, 1].entries()) {
-    const produced = await cluster.settle(
-      produce(client, 't', batchOf(['a']), { acks, timeoutMs: 0 }),
-    )
+    const produced = await cluster.settle(produce(client, 't', batchOf(['a']), { acks, timeoutMs: 0 }))
     assert.equal(produced.errorCode, ErrorCode.NONE)
     const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: i + 1 }] }]
-    const answer = await cluster.settle(
-      client.send(APIS.DeleteRecords, 1, { topics, timeoutMs: 0 }),
-    )
-    assert.deepEqual(answer.topics[0]?.partitions, [
-      { partitionIndex: 0, lowWatermark: i + 1, errorCode: 0 },
-    ])
+    const answer = await cluster.settle(client.send(APIS.DeleteRecords, 1, { topics, timeoutMs: 0 }))
+    assert.deepEqual(answer.topics[0]?.partitions, [{ partitionIndex: 0, lowWatermark: i + 1, errorCode: 0 }])
   }
 })
 
 test('a record whose timestamp is Long.MAX_VALUE is replicated, survives a restart and is found', async () => {
-  const cluster = await SimCluster.start({
-    config: { 'log.message.timestamp.after.max.ms': '9223372036854775807' },
-  })
+  const cluster = await SimCluster.start({ config: { 'log.message.timestamp.after.max.ms': '9223372036854775807' } })
   await cluster.create('t')
   const plain = Buffer.from(batchOf(['a']))
   plain.writeBigInt64BE(2n ** 63n - 1n, BASE_TIMESTAMP_AT)

@@ -18,12 +18,8 @@ async function setQuotas(
   values: Readonly<Record<string, number | null>>,
 ): Promise<number | undefined> {
   const client = await cluster.connect(cluster.up.at(-1)!)
-  const ops = Object.entries(values).map(([key, value]) => ({
-    ...{ key, value: value ?? 0, remove: value === null },
-  }))
-  const parts = Object.entries(entity).map(([entityType, entityName]) => ({
-    ...{ entityType, entityName },
-  }))
+  const ops = Object.entries(values).map(([key, value]) => ({ ...{ key, value: value ?? 0, remove: value === null } }))
+  const parts = Object.entries(entity).map(([entityType, entityName]) => ({ ...{ entityType, entityName } }))
   const request = { entries: [{ entity: parts, ops }], validateOnly: false }
   const { entries } = await cluster.settle(client.send(APIS.AlterClientQuotas, 1, request))
   client.close()
@@ -108,10 +104,7 @@ test('a consumer is held to its quota, gets every record once, and a batch that 
 })
 
 test('who must wait is told so at once, is not heard until then, and is neither idle nor in the way', async () => {
-  const cluster = await SimCluster.start({
-    nodes: 1,
-    config: { 'connections.max.idle.ms': '5000' },
-  })
+  const cluster = await SimCluster.start({ nodes: 1, config: { 'connections.max.idle.ms': '5000' } })
   await cluster.create('t')
   await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': null }, { producer_byte_rate: 500 })
   await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': 'free' }, { producer_byte_rate: 1e9 })
@@ -170,10 +163,7 @@ test('changes of partitions are refused to clients that know the refusal, and he
   const create = async (version: number, name: string, numPartitions: number) => {
     const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }
     const request = { topics: [topic], timeoutMs: 5_000, validateOnly: false }
-    const { topics, throttleTimeMs } = await cluster.settle(
-      client.send(APIS.CreateTopics, version, request),
-      60_000,
-    )
+    const { topics, throttleTimeMs } = await cluster.settle(client.send(APIS.CreateTopics, version, request), 60_000)
     return { errorCode: topics[0]?.errorCode, seconds: Math.round(throttleTimeMs / 1000) }
   }
   const { NONE, THROTTLING_QUOTA_EXCEEDED } = ErrorCode
@@ -214,9 +204,7 @@ test('connections beyond the rate of the node wait for their turn', async () => 
   for (let i = 0; i < 20; i++) {
     const client = await cluster.connect(1)
     const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
-    void client
-      .send(APIS.ApiVersions, 0, versions)
-      .then(() => answeredMs.push(cluster.simulation.nowMs - sinceMs))
+    void client.send(APIS.ApiVersions, 0, versions).then(() => answeredMs.push(cluster.simulation.nowMs - sinceMs))
   }
   await cluster.until('all are served', () => answeredMs.length === 20)
   assert.ok(Math.abs(answeredMs[4]! - 1_000) < 200, answeredMs.join(' '))
@@ -240,8 +228,6 @@ test('two builds in one cluster: quotas come with the formats that take them, an
   assert.equal(await setQuotas(cluster, entity, quotas), ErrorCode.NONE)
   await cluster.create('t', { assignments: [[2, 1, 3]] })
   const client = await cluster.connect(2)
-  const { throttleTimeMs } = await cluster.settle(
-    client.send(APIS.Produce, 9, produceRequest('t', BATCH)),
-  )
+  const { throttleTimeMs } = await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)))
   assert.ok(throttleTimeMs > 80_000)
 })

@@ -15,24 +15,16 @@ test('a reassignment is listed, cancelled and completed through any node, and a 
   await cluster.create('t', { assignments: [[1]] })
   const [one, two] = [await cluster.connect(1), await cluster.connect(2)]
   const alter = async (replicas: number[] | null) => {
-    const topics = [
-      { name: 't', partitions: [0, 1].map((partitionIndex) => ({ partitionIndex, replicas })) },
-    ]
-    const { responses } = await cluster.settle(
-      one.send(APIS.AlterPartitionReassignments, 1, { topics }),
-    )
+    const topics = [{ name: 't', partitions: [0, 1].map((partitionIndex) => ({ partitionIndex, replicas })) }]
+    const { responses } = await cluster.settle(one.send(APIS.AlterPartitionReassignments, 1, { topics }))
     return responses[0]!.partitions.map(({ errorCode }) => errorCode)
   }
   const listed = async () => {
-    const { topics } = await cluster.settle(
-      two.send(APIS.ListPartitionReassignments, 0, { topics: null }),
-    )
+    const { topics } = await cluster.settle(two.send(APIS.ListPartitionReassignments, 0, { topics: null }))
     return topics.flatMap(({ partitions }) => partitions)
   }
   const quorum = await cluster.settle(
-    two.send(APIS.DescribeQuorum, 2, {
-      topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }],
-    }),
+    two.send(APIS.DescribeQuorum, 2, { topics: [{ topicName: METADATA_TOPIC, partitions: [{ partitionIndex: 0 }] }] }),
   )
   const { currentVoters, observers } = quorum.topics[0]!.partitions[0]!
   assert.deepEqual(
@@ -75,17 +67,9 @@ test('a reassignment is listed, cancelled and completed through any node, and a 
       ...[9, 3, 4].map((brokerId) => two.send(APIS.UnregisterBroker, 0, { brokerId })),
     ]),
   )
-  const { DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST, BROKER_ID_NOT_REGISTERED, NONE } =
-    ErrorCode
+  const { DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST, BROKER_ID_NOT_REGISTERED, NONE } = ErrorCode
   assert.deepEqual(
     responses.map(({ errorCode }) => errorCode),
-    [
-      DUPLICATE_VOTER,
-      VOTER_NOT_FOUND,
-      INVALID_REQUEST,
-      BROKER_ID_NOT_REGISTERED,
-      INVALID_REQUEST,
-      NONE,
-    ],
+    [DUPLICATE_VOTER, VOTER_NOT_FOUND, INVALID_REQUEST, BROKER_ID_NOT_REGISTERED, INVALID_REQUEST, NONE],
   )
 })

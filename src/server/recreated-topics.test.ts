@@ -13,9 +13,7 @@ const T = { name: 't', numPartitions: 1, replicationFactor: -1, assignments: [],
 
 async function recreate(cluster: SimCluster, client: RawClient): Promise<void> {
   await cluster.settle(client.send(APIS.DeleteTopics, 5, { topicNames: ['t'], timeoutMs: 9000 }))
-  const made = await cluster.settle(
-    client.send(APIS.CreateTopics, 7, { topics: [T], timeoutMs: 9000 }),
-  )
+  const made = await cluster.settle(client.send(APIS.CreateTopics, 7, { topics: [T], timeoutMs: 9000 }))
   assert.equal(made.topics[0]!.errorCode, 0)
 }
 
@@ -49,9 +47,6 @@ for (const [what, hinder] of [
     const client = await cluster.connect(at(groupId))
     const groups = [{ groupId, topics: null }]
     const fetched = await cluster.settle(client.send(APIS.OffsetFetch, 9, { groups }))
-    assert.deepEqual(
-      [fetched.groups[0]!.errorCode, fetched.groups[0]!.topics.length],
-      [0, error === 0 ? 1 : 0],
-    )
+    assert.deepEqual([fetched.groups[0]!.errorCode, fetched.groups[0]!.topics.length], [0, error === 0 ? 1 : 0])
   })
 }

@@ -36,10 +36,7 @@ function httpAddress(
   return hostPort(isWildcard(http.host) ? { host: own ?? http.host, port: http.port } : http)
 }
 
-export function advertise(
-  listeners: readonly ListenerOptions[],
-  bound: readonly BoundListener[],
-): NodeListener[] {
+export function advertise(listeners: readonly ListenerOptions[], bound: readonly BoundListener[]): NodeListener[] {
   return bound.map(({ name, address }) => {
     const wanted = listeners.find((listener) => listener.name === name)
     return {
@@ -82,14 +79,10 @@ export async function register(
       securityProtocol,
     })),
   }
-  await untilDone('to register with', env, () =>
-    unlessRemoved(controller.registerBroker(registration)),
-  )
+  await untilDone('to register with', env, () => unlessRemoved(controller.registerBroker(registration)))
   if (machine === controller.image.members.get(nodeId)?.machine) return
   const change = { kind: 'setMachine', nodeId, machine } as const
-  await untilDone('to record its machine with', env, () =>
-    unlessRemoved(controller.changeMember(change)),
-  )
+  await untilDone('to record its machine with', env, () => unlessRemoved(controller.changeMember(change)))
 }
 
 /** What passes: also a full disk gets room again, for which this node may be needed. */
@@ -100,11 +93,7 @@ const PASSING: ReadonlySet<ErrorCode> = new Set([
 ])
 
 /** Until some controller has done it; fails where none ever will. */
-export async function untilDone(
-  why: string,
-  env: Env,
-  command: () => Promise<CommandResult>,
-): Promise<void> {
+export async function untilDone(why: string, env: Env, command: () => Promise<CommandResult>): Promise<void> {
   for (;;) {
     const { errorCode, errorMessage } = await command()
     if (errorCode === ErrorCode.NONE) return

@@ -24,12 +24,7 @@ import { isSameAddress, memberOf } from '../cluster/membership/member-list.ts'
 import type { PeerAddress } from '../cluster/transport/transport.ts'
 import { MemberTable } from '../cluster/membership/membership.ts'
 import type { MetadataView } from '../controller/metadata-view.ts'
-import {
-  type ClusterOptions,
-  foundersOf,
-  type RaftAddress,
-  raftAddressOf,
-} from './cluster-options.ts'
+import { type ClusterOptions, foundersOf, type RaftAddress, raftAddressOf } from './cluster-options.ts'
 import { Admission } from './members/admission.ts'
 import { ClusterGuard } from './members/cluster-guard.ts'
 import { followMembers } from './members/follow-members.ts'
@@ -108,11 +103,8 @@ function openAlone(options: ReplicationOptions): NodeReplication {
   }
   const members = file?.list.members ?? voters
   if (members.some((member) => member.nodeId !== nodeId)) {
-    const how =
-      file === undefined ? 'list them with --peers' : 'start it with its --peers, --join or --raft'
-    throw new OptionsError(
-      `${dataDir} belongs to node ${nodeId} of a cluster with the nodes ${names(members)}; ${how}`,
-    )
+    const how = file === undefined ? 'list them with --peers' : 'start it with its --peers, --join or --raft'
+    throw new OptionsError(`${dataDir} belongs to node ${nodeId} of a cluster with the nodes ${names(members)}; ${how}`)
   }
   return {
     ...{ node, voters, clusterId: descriptor?.clusterId, isCluster: false },
@@ -122,10 +114,7 @@ function openAlone(options: ReplicationOptions): NodeReplication {
   }
 }
 
-async function openMember(
-  options: ReplicationOptions,
-  cluster: ClusterOptions,
-): Promise<NodeReplication> {
+async function openMember(options: ReplicationOptions, cluster: ClusterOptions): Promise<NodeReplication> {
   const { env, nodeId, store, dataDir, file, closing } = options
   const self = { nodeId, ...raftAddressOf(nodeId, cluster) }
   const peers = foundersOf(cluster)
@@ -199,16 +188,7 @@ async function openMember(
     guard.useMetadata(metadata)
   }
   const { removed } = membership
-  return {
-    node,
-    voters,
-    clusterId,
-    isCluster: true,
-    losses,
-    removed,
-    unlessRemoved,
-    followMetadata,
-  }
+  return { node, voters, clusterId, isCluster: true, losses, removed, unlessRemoved, followMetadata }
 }
 
 const otherSeeds = ({ join = [] }: ClusterOptions, self: RaftAddress): RaftAddress[] =>
@@ -236,8 +216,7 @@ function newFormation(
       env.host.fatal(
         `${dataDir} was declared lost and replaced by another directory (${by}): it must not be used again`,
       ),
-    formed:
-      stored?.clusterId === undefined ? undefined : { ...stored, clusterId: stored.clusterId },
+    formed: stored?.clusterId === undefined ? undefined : { ...stored, clusterId: stored.clusterId },
     lost: store.suspect,
     newClusterId: options.newClusterId,
     send: (to, body) => node.cluster.sendFormation(to, body),

@@ -31,14 +31,7 @@ async function backupOfThree(): Promise<MemoryStore> {
       await cluster.settle(world.produce(topic, 1, () => sent++ === 3))
     }
     for (const group of ['plain', 'wordy']) {
-      const offsets = [
-        {
-          topic: 'b',
-          partition: 0,
-          offset: 1,
-          metadata: group.repeat(group === 'wordy' ? 100 : 1),
-        },
-      ]
+      const offsets = [{ topic: 'b', partition: 0, offset: 1, metadata: group.repeat(group === 'wordy' ? 100 : 1) }]
       const coordinator = new Coordinator(world.client(), group)
       await cluster.settle(commitOffsets(coordinator, group, offsets, NO_MEMBER, 5000))
     }
@@ -76,10 +69,7 @@ test('damaged records and a refused group fail only their topics, and another ru
   const client = cluster.client()
   const error: unknown = await restore(cluster, store).catch((thrown: unknown) => thrown)
   assert.ok(error instanceof RestoreIncomplete)
-  assert.match(
-    error.message,
-    /^topic a: .*\ntopic b: commit of group wordy.*METADATA_TOO_LARGE[^\n]*$/,
-  )
+  assert.match(error.message, /^topic a: .*\ntopic b: commit of group wordy.*METADATA_TOO_LARGE[^\n]*$/)
   assert.deepEqual([error.restored.topics, await stillRestoring(cluster, client)], [1, ['a', 'b']])
   assert.equal((await cluster.settle(readLog(client, 'a'))).end, 0)
   const groups = await cluster.settle(allCommitted(client))
@@ -112,9 +102,7 @@ test('the plan foresees missing records, the limits of the cluster and a missing
   const lacking = await backupOfThree()
   lacking.objects.delete(object)
   const doomed = await restoreOf(cluster, store, { topics: ['a'], backup, store: lacking })
-  const failures = (await doomed.expectedFailures(plan)).map(
-    ({ what, error }) => `${what}: ${error.message}`,
-  )
+  const failures = (await doomed.expectedFailures(plan)).map(({ what, error }) => `${what}: ${error.message}`)
   assert.deepEqual(failures, [`topic a: ${object} is missing`])
 
   const rule = {
@@ -141,8 +129,5 @@ test('a partition without a leader is named while the restore waits, and then fa
   assert.match(run.progress.delay ?? '', /restore a-0: LEADER_NOT_AVAILABLE/)
   const error = await cluster.settle(running, 310_000)
   assert.ok(error instanceof RestoreIncomplete)
-  assert.deepEqual(
-    [error.failures.map(({ what }) => what), error.restored.topics],
-    [['topic a'], 2],
-  )
+  assert.deepEqual([error.failures.map(({ what }) => what), error.restored.topics], [['topic a'], 2])
 })

@@ -13,13 +13,7 @@ import { commitOffsets, fetchCommitted, NO_MEMBER } from '../client/group-offset
 import { BackedUp } from './testing/backed-up.ts'
 import { copyOf, restoreOf } from './testing/restored.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
-import {
-  initialized,
-  SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
-  workOn,
-} from './testing/transaction-script.ts'
+import { initialized, SMALL_INTERNAL_TOPICS, transact, valuesOf, workOn } from './testing/transaction-script.ts'
 
 const ALONE = { nodes: 1, config: SMALL_INTERNAL_TOPICS }
 const OUT = { topic: 'out', partition: 0 }
@@ -61,9 +55,7 @@ test('a restore keeps what was decided, aborts and lists what was open, and need
   const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
   const reader = cluster.client()
   const offsetsOf = async () => {
-    const found = await cluster.settle(
-      fetchCommitted(new Coordinator(reader, 'g'), 'g', null, 5000),
-    )
+    const found = await cluster.settle(fetchCommitted(new Coordinator(reader, 'g'), 'g', null, 5000))
     return found.map(({ topic, offset }) => `${topic} ${offset}`)
   }
   const { topics, aborted } = await restore(cluster, store, { atMs: early.atMs })
@@ -85,8 +77,7 @@ test('a restore keeps what was decided, aborts and lists what was open, and need
   const older = await clusterAt(Level.TRANSACTIONS - 1)
   await assert.rejects(restore(older, store), {
     name: 'RestoreRefused',
-    message:
-      /^the transactional records of topic out need feature level 8\n.* level 7: .*cluster upgrade/,
+    message: /^the transactional records of topic out need feature level 8\n.* level 7: .*cluster upgrade/,
   })
   assert.equal((await restore(older, store, { topics: ['plain'] })).topics, 1)
 
@@ -109,8 +100,7 @@ test('consumer groups, share groups and group configs continue in the restored c
   const world = await BackedUp.of(old)
   const client = world.client()
   const producer = await old.settle(initialized(client, 'p'))
-  const write = (...values: string[]) =>
-    old.settle(transact(producer, { topic: 'out', values, end: 'commit' }))
+  const write = (...values: string[]) => old.settle(transact(producer, { topic: 'out', values, end: 'commit' }))
   const workers = { groupId: 'workers', topics: ['out'] }
   const readers = { groupId: 'readers', topics: ['out'], protocol: 'consumer' } as const
   const resource = { type: 'group', name: 'workers' } as const
@@ -157,9 +147,7 @@ test('offsets stay out of the backup while it lacks records that were acknowledg
   const world = await BackedUp.of(old)
   const coordinator = new Coordinator(world.client(), 'g')
   const commit = (offset: number) =>
-    old.settle(
-      commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NO_MEMBER, 9000),
-    )
+    old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NO_MEMBER, 9000))
   const backedUp = async (): Promise<number | undefined> => {
     const backup = (await old.settle(world.open()))!
     const [group] = await old.settle(collected(backup.committedOffsets()))

@@ -61,8 +61,7 @@ test('another cluster has every batch at its offset, and then takes further ones
   assert.deepEqual(set, ['retention.ms'])
 })
 
-const namesOf = (topics: readonly { readonly name: string }[]): string[] =>
-  topics.map(({ name }) => name)
+const namesOf = (topics: readonly { readonly name: string }[]): string[] => topics.map(({ name }) => name)
 
 /** Compaction has done its work after some seconds. */
 const COMPACTED = {
@@ -159,8 +158,7 @@ test('an interrupted restore resumes whatever nodes do, and no later batch is ta
       const run = await restoreOf(cluster, store, { memoryBytes: 10_000, getMs: 1_000 })
       const running = (async () => run.run(await run.plan()))().then(
         () => void (isDone = true),
-        (error: unknown) =>
-          assert.ok(error instanceof RestoreEnded, `seed ${seed}: ${String(error)}`),
+        (error: unknown) => assert.ok(error instanceof RestoreEnded, `seed ${seed}: ${String(error)}`),
       )
       if (rounds > 6) await cluster.settle(running, 120_000)
       await cluster.pass(chance.below(1_000))
@@ -234,9 +232,7 @@ test('members that are there early go on where their group was, and producers wa
   const committed = [{ topic: 'orders', partition: 0, offset: 12, metadata: 'a note' }]
   await old.settle(commitOffsets(coordinator, 'billing', committed, NO_MEMBER, 9_000))
   const ahead = [{ topic: 'orders', partition: 0, offset: 999 }]
-  await old.settle(
-    commitOffsets(new Coordinator(oldClient, 'ahead'), 'ahead', ahead, NO_MEMBER, 9_000),
-  )
+  await old.settle(commitOffsets(new Coordinator(oldClient, 'ahead'), 'ahead', ahead, NO_MEMBER, 9_000))
   await old.settle(world.backup().once(), 60_000)
   const store = new GatedStore()
   for (const [name, content] of (await copyOf(world)).objects) store.objects.set(name, content)
@@ -371,9 +367,7 @@ test('restored topics keep their effective retention and get replicas, and exist
   const client = cluster.client()
   const setOn = async (name: string): Promise<string[]> => {
     const configs = await cluster.settle(describeConfig(client, { type: 'topic', name }))
-    const set = configs.filter(
-      ({ source }) => source === 'topic' || source === 'default of all nodes',
-    )
+    const set = configs.filter(({ source }) => source === 'topic' || source === 'default of all nodes')
     return set.map((one) => `${one.name}=${one.value}`)
   }
   const kept = ['cleanup.policy=delete', 'max.message.bytes=5000000', 'retention.bytes=99999']

@@ -18,9 +18,7 @@ test("both ports authenticate, guard against browsers and use Confluent's errors
       const type = 'application/vnd.schemaregistry.v1+json'
       const headers = { authorization: 'Bearer secret', 'content-type': type, ...more }
       const method = body === undefined ? 'GET' : 'POST'
-      request({ host: '127.0.0.1', port, path, method, headers, agent: false }, (response) =>
-        resolve(text(response)),
-      )
+      request({ host: '127.0.0.1', port, path, method, headers, agent: false }, (response) => resolve(text(response)))
         .on('error', reject)
         .end(body)
     })

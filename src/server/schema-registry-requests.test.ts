@@ -21,8 +21,7 @@ test('an Avro schema with its references inlined is the version that has them', 
   const inner = avroRecord('Inner', 'x')
   await api.register('inner', inner)
   const references = [{ name: 'Inner', subject: 'inner', version: 1 }]
-  const outer = (type: unknown, ...more: string[]) =>
-    avroRecord('Outer', { name: 'i', type }, ...more)
+  const outer = (type: unknown, ...more: string[]) => avroRecord('Outer', { name: 'i', type }, ...more)
   await api.register('a', { ...outer('Inner'), references })
   for (let i = 0; i < 25; i++) await api.register('a', { ...outer('Inner', `f${i}`), references })
   const inlined = outer(JSON.parse(inner.schema))
@@ -34,10 +33,7 @@ test('an Avro schema with its references inlined is the version that has them', 
   assert.equal(await api.error('POST /subjects/a', inlined), 40403)
   assert.equal((await api.ok('POST /subjects/a?deleted=true', inlined))['version'], 1)
   assert.deepEqual(await api.ok('GET /subjects/inner/versions/1/referencedby?limit=1'), [3])
-  assert.deepEqual(
-    await api.ok('GET /subjects/inner/versions/1/referencedby?limit=1&deleted=true'),
-    [2],
-  )
+  assert.deepEqual(await api.ok('GET /subjects/inner/versions/1/referencedby?limit=1&deleted=true'), [2])
 })
 
 test('generated Protobuf finds a schema with a map, and keeps its indexes when the config normalizes', async () => {

@@ -24,8 +24,7 @@ async function oneNode(options: SimClusterOptions = {}) {
   return { cluster, api: new RegistryClient(cluster) }
 }
 
-const hasTopic = (cluster: SimCluster): boolean =>
-  cluster.node(1).admin.partitionsOf(SCHEMAS_TOPIC).length > 0
+const hasTopic = (cluster: SimCluster): boolean => cluster.node(1).admin.partitionsOf(SCHEMAS_TOPIC).length > 0
 
 const REQUIRED = { name: 'required', type: 'int' }
 
@@ -113,9 +112,7 @@ test('references, contexts, aliases, metadata and modes', async () => {
   assert.deepEqual(await api.ok('GET /subjects?subjectPrefix='), ['inner'])
   assert.equal(await api.error('GET /schemas/ids/2'), 40403)
   const asker = { principal: ANONYMOUS, clientHost: '', listener: '' }
-  const source = await cluster.settle(
-    cluster.node(1).registry.resolve({ id: 2, subject: 'outer' }, asker),
-  )
+  const source = await cluster.settle(cluster.node(1).registry.resolve({ id: 2, subject: 'outer' }, asker))
   assert.deepEqual(source?.references, [{ name: 'Inner', text: avroRecord('Inner', 'eu').schema }])
   assert.deepEqual(await api.ok('GET /subjects/:.eu:inner/versions/1/referencedby'), [2])
   assert.equal(await api.error('DELETE /subjects/:.eu:inner'), 42206)
@@ -194,9 +191,7 @@ test('concurrent registrations through all nodes survive the death of the leader
   const cluster = await SimCluster.start()
   await new RegistryClient(cluster, 2).register('first', avroRecord('First'))
   const leader = cluster.leaderOf(SCHEMAS_TOPIC)!
-  const others = cluster.ids
-    .filter((id) => id !== leader)
-    .map((id) => new RegistryClient(cluster, id))
+  const others = cluster.ids.filter((id) => id !== leader).map((id) => new RegistryClient(cluster, id))
   let done = 0
   const all = Array.from({ length: 30 }, async (_, i) => {
     const body = avroRecord(`R${i}`)
@@ -246,13 +241,11 @@ test('ACLs apply per subject, changes are audited, and limits name their config'
       'chronik.schema.registry.versions.max': '2',
     },
   })
-  const rules = [AclOperation.read, AclOperation.write, AclOperation.alterConfigs].map(
-    (operation) => ({
-      ...{ resourceType: AclResource.topic, resourceName: '/subjects/orders-', operation },
-      ...{ patternType: PatternType.prefixed, permission: Permission.allow },
-      ...{ principal: 'User:alice', host: '*' },
-    }),
-  )
+  const rules = [AclOperation.read, AclOperation.write, AclOperation.alterConfigs].map((operation) => ({
+    ...{ resourceType: AclResource.topic, resourceName: '/subjects/orders-', operation },
+    ...{ patternType: PatternType.prefixed, permission: Permission.allow },
+    ...{ principal: 'User:alice', host: '*' },
+  }))
   await cluster.settle(addAccessRules(cluster.client(), rules))
   const alice = new RegistryClient(cluster, 1, 'alice')
   const secret = await api.register('secret', avroRecord('Secret'))
@@ -289,11 +282,7 @@ test('a topic that validates schema ids accepts only its own, in order', async (
   const client = await cluster.connect(1, '__admin_client')
   const send = async (topic: string, records: Partial<NewRecord>[], options?: BatchOptions) => {
     const whole = records.map((one) => ({ key: null, value: null, timestampMs: 1, ...one }))
-    const response = await client.send(
-      produce,
-      9,
-      produceRequest(topic, buildBatch(whole, options)),
-    )
+    const response = await client.send(produce, 9, produceRequest(topic, buildBatch(whole, options)))
     const { errorCode, baseOffset, recordErrors } = response.responses[0]!.partitionResponses[0]!
     const indexes = recordErrors.map(({ batchIndex }) => batchIndex)
     return errorCode === 0 ? baseOffset : `${errorName(errorCode)} ${indexes.join()}`

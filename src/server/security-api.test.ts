@@ -13,16 +13,12 @@ let node: Chronik
 let api: ApiCaller
 
 const as = (user: string, password: string): ApiCaller =>
-  new ApiCaller(node.http, {
-    authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`,
-  })
+  new ApiCaller(node.http, { authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}` })
 
 before(async () => {
   node = await Chronik.start({
     env: { ...nodeEnv(), log: createLogger({ write: (line) => void logged.push(line) }) },
-    listeners: [
-      { name: 'SASL_PLAINTEXT', securityProtocol: 'SASL_PLAINTEXT', host: '127.0.0.1', port: 0 },
-    ],
+    listeners: [{ name: 'SASL_PLAINTEXT', securityProtocol: 'SASL_PLAINTEXT', host: '127.0.0.1', port: 0 }],
     http: { host: '127.0.0.1', port: 0 },
     firstUser: { name: 'admin', password: 'first' },
     config: {
@@ -36,13 +32,11 @@ before(async () => {
 })
 after(() => node.stop())
 
-const userNames = async (): Promise<string[]> =>
-  (await api.call('users')).users.map(({ name }) => name)
+const userNames = async (): Promise<string[]> => (await api.call('users')).users.map(({ name }) => name)
 
 /** How many audit records of completed changes name the administrator, the action and `text`. */
 const audited = (action: string, text: string): number =>
-  logged.filter((line) => ['User:admin', 'done', action, text].every((part) => line.includes(part)))
-    .length
+  logged.filter((line) => ['User:admin', 'done', action, text].every((part) => line.includes(part))).length
 
 test('a user is created, given another password and deleted', async () => {
   const params = { name: 'alice' }
@@ -58,10 +52,7 @@ test('a user is created, given another password and deleted', async () => {
   await as('alice', 'secret-two').call('session')
   await api.call('deleteUser', { params })
   assert.equal((await api.refused('deleteUser', { params })).status, 404)
-  assert.equal(
-    (await api.refused('changePassword', { params, body: { password: 'x' } })).status,
-    404,
-  )
+  assert.equal((await api.refused('changePassword', { params, body: { password: 'x' } })).status, 404)
   for (const wrong of [{ name: '*' }, { name: '' }, { password: '' }, { password: '\ud800' }]) {
     assert.equal((await api.refused('createUser', { body: { ...body, ...wrong } })).status, 400)
   }

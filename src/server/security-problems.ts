@@ -5,12 +5,7 @@ import { listenerConfigName, ownListenerConfigText } from '../base/config/listen
 import { JWKS_ACCESS } from '../base/config/login-configs.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
 import { withoutSecrets } from '../base/redaction.ts'
-import {
-  asksForLogin,
-  encrypts,
-  promisesSecurity,
-  type SecurityProtocol,
-} from '../security/security-protocol.ts'
+import { asksForLogin, encrypts, promisesSecurity, type SecurityProtocol } from '../security/security-protocol.ts'
 
 interface Listener {
   readonly name: string
@@ -23,17 +18,11 @@ const CLIENT_AUTH = 'ssl.client.auth'
 const PATHS = [...STORE_LOCATIONS, JWKS_ACCESS.tokenFile, JWKS_ACCESS.caFile]
 
 /** Whether the value of this security config, also in its per-listener forms, is the path of a file. */
-export const isSecurityPath = (config: string): boolean =>
-  PATHS.some((path) => config.endsWith(path))
+export const isSecurityPath = (config: string): boolean => PATHS.some((path) => config.endsWith(path))
 
 /** What is wrong and what to do about it; undefined where nothing is. */
-export function securityProblem(
-  listeners: readonly Listener[],
-  texts: ConfigTexts,
-): string | undefined {
-  const open = listeners.find(
-    ({ name, securityProtocol }) => securityProtocol === undefined && promisesSecurity(name),
-  )
+export function securityProblem(listeners: readonly Listener[], texts: ConfigTexts): string | undefined {
+  const open = listeners.find(({ name, securityProtocol }) => securityProtocol === undefined && promisesSecurity(name))
   if (open !== undefined) {
     return `listener ${open.name}: set its securityProtocol; without one it would accept unauthenticated PLAINTEXT connections`
   }
@@ -50,11 +39,7 @@ function pathProblem(config: string, text: string): string | undefined {
   return text.startsWith('/') ? undefined : `give an absolute path, not ${withoutSecrets(text)}`
 }
 
-function perListenerProblem(
-  listeners: readonly Listener[],
-  name: string,
-  text: string,
-): string | undefined {
+function perListenerProblem(listeners: readonly Listener[], name: string, text: string): string | undefined {
   const parsed = listenerConfigName(name)
   if (parsed === undefined) return undefined
   const { config } = parsed
@@ -87,9 +72,7 @@ function clientAuthProblem(listeners: readonly Listener[], texts: ConfigTexts): 
   if (texts.get(CLIENT_AUTH)?.trim() !== 'required') return undefined
   if (listeners.some(({ securityProtocol }) => securityProtocol === 'SSL')) return undefined
   const withSasl = listeners.filter(({ securityProtocol }) => securityProtocol === 'SASL_SSL')
-  const undecided = withSasl.find(
-    ({ name }) => ownListenerConfigText(texts, name, CLIENT_AUTH) === undefined,
-  )
+  const undecided = withSasl.find(({ name }) => ownListenerConfigText(texts, name, CLIENT_AUTH) === undefined)
   if (withSasl.length > 0 && undecided === undefined) return undefined
   const remedy =
     undecided === undefined

@@ -33,9 +33,10 @@ async function queue(
   await cluster.boot(...cluster.ids)
   await cluster.create('jobs', topic)
   const admin = await cluster.connect(1)
-  const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', ...group }).map(
-    ([name, value]) => ({ name, value }),
-  )
+  const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', ...group }).map(([name, value]) => ({
+    name,
+    value,
+  }))
   await cluster.settle(
     admin.send(APIS.AlterConfigs, 2, {
       resources: [{ resourceType: 32, resourceName: 'g', configs }],
@@ -44,25 +45,13 @@ async function queue(
   )
   const coordinator = async (key: string, keyType: number) => {
     for (;;) {
-      const { errorCode, nodeId } = await cluster.settle(
-        admin.send(APIS.FindCoordinator, 3, { key, keyType }),
-      )
+      const { errorCode, nodeId } = await cluster.settle(admin.send(APIS.FindCoordinator, 3, { key, keyType }))
       await cluster.pass(200)
       if (errorCode === 0) return cluster.connect(nodeId)
     }
   }
-  const join = {
-    groupId: 'g',
-    memberId: 'm',
-    memberEpoch: 0,
-    rackId: null,
-    subscribedTopicNames: ['jobs'],
-  }
-  assert.equal(
-    (await cluster.settle((await coordinator('g', 0)).send(APIS.ShareGroupHeartbeat, 1, join)))
-      .errorCode,
-    0,
-  )
+  const join = { groupId: 'g', memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: ['jobs'] }
+  assert.equal((await cluster.settle((await coordinator('g', 0)).send(APIS.ShareGroupHeartbeat, 1, join))).errorCode, 0)
   await cluster.pass(1000)
   const metadata = await cluster.settle(
     admin.send(APIS.Metadata, 12, { topics: [{ name: 'jobs' }], allowAutoTopicCreation: false }),
@@ -71,8 +60,7 @@ async function queue(
     await cluster.until('jobs is led', () => cluster.up.includes(cluster.leaderOf('jobs') ?? -1))
     return cluster.connect(cluster.leaderOf('jobs')!)
   }
-  const member = async (memberId: string) =>
-    new ShareMember(await connect(), metadata.topics[0]!.topicId, memberId)
+  const member = async (memberId: string) => new ShareMember(await connect(), metadata.topics[0]!.topicId, memberId)
   const total = (name: string): number =>
     cluster.up.reduce((sum, id) => sum + cluster.node(id).metrics.sum(`chronik_share_${name}`), 0)
   return { cluster, admin, coordinator, connect, member, total }
@@ -80,10 +68,7 @@ async function queue(
 
 test('acceptances, back-offs and owed dead letters survive the coordinator and the leader', async () => {
   const { cluster, connect, member, total } = await queue({
-    ...{
-      'errors.deadletterqueue.topic.name': 'dlq.jobs',
-      'chronik.share.retry.backoff.ms': '10000',
-    },
+    ...{ 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'chronik.share.retry.backoff.ms': '10000' },
     'share.record.lock.duration.ms': '15000',
   })
   const [leader, coordinator] = [cluster.leaderOf('jobs')!, cluster.leaderOf(STATE)!]
@@ -107,14 +92,8 @@ test('acceptances, back-offs and owed dead letters survive the coordinator and t
     assignments: [[leader]],
     configs: { 'errors.deadletterqueue.group.enable': 'true' },
   })
-  assert.equal(
-    await cluster.settle(two.acquire({ maxWaitMs: 10_000, acks: [[4, 4, ACCEPT]] })),
-    '1-1#2',
-  )
-  await cluster.until(
-    'the dead letter is committed',
-    () => total('dead_lettered_records_total') === 1,
-  )
+  assert.equal(await cluster.settle(two.acquire({ maxWaitMs: 10_000, acks: [[4, 4, ACCEPT]] })), '1-1#2')
+  await cluster.until('the dead letter is committed', () => total('dead_lettered_records_total') === 1)
   assert.deepEqual([total('lag_records'), total('in_flight_records')], [1, 1])
   await cluster.until('the lock has expired', () => total('in_flight_records') === 0, 15_100)
 })
@@ -125,55 +104,36 @@ test('`read_committed` waits for a transaction and skips it if aborted; a thrott
   })
   const transactions = await coordinator('t', 1)
   const init = { transactionalId: 't', transactionTimeoutMs: 60_000 }
-  const { producerId, producerEpoch } = await cluster.settle(
-    transactions.send(APIS.InitProducerId, 4, init),
-  )
+  const { producerId, producerEpoch } = await cluster.settle(transactions.send(APIS.InitProducerId, 4, init))
   const producer = await connect()
   const records = batchOf(['aborted'], {
     transactional: true,
     producer: { producerId, producerEpoch, baseSequence: 0 },
   })
   const topicData = [{ name: 'jobs', partitionData: [{ index: 0, records }] }]
-  await cluster.settle(
-    producer.send(APIS.Produce, 12, { transactionalId: 't', acks: -1, timeoutMs: 5000, topicData }),
-  )
+  await cluster.settle(producer.send(APIS.Produce, 12, { transactionalId: 't', acks: -1, timeoutMs: 5000, topicData }))
   await cluster.settle(produce(producer, 'jobs', batchOf(['plain'])))
   const one = await member('one')
   assert.equal(await cluster.settle(one.acquire({ maxWaitMs: 200 })), '')
   const waiting = one.fetch()
   await cluster.settle(
-    transactions.send(APIS.EndTxn, 5, {
-      transactionalId: 't',
-      producerId,
-      producerEpoch,
-      committed: false,
-    }),
+    transactions.send(APIS.EndTxn, 5, { transactionalId: 't', producerId, producerEpoch, committed: false }),
   )
-  assert.partialDeepStrictEqual(await cluster.settle(waiting), {
-    acquired: '1-1#1',
-    values: ['plain'],
-  })
+  assert.partialDeepStrictEqual(await cluster.settle(waiting), { acquired: '1-1#1', values: ['plain'] })
   await cluster.settle(one.acknowledge([[1, 1, ACCEPT]]))
   assert.equal(total('lag_records'), 0)
 
   const entity = [{ entityType: 'client-id', entityName: 'test' }]
   const entries = [{ entity, ops: [{ key: 'consumer_byte_rate', value: 1000, remove: false }] }]
   await cluster.settle(admin.send(APIS.AlterClientQuotas, 1, { entries, validateOnly: false }))
-  for (let i = 0; i < 3; i++)
-    await cluster.settle(produce(producer, 'jobs', batchOf(['x'.repeat(8000)])))
+  for (let i = 0; i < 3; i++) await cluster.settle(produce(producer, 'jobs', batchOf(['x'.repeat(8000)])))
   const throttled = await cluster.settle(one.fetch())
-  assert.deepEqual(
-    [throttled.acquired, throttled.throttleTimeMs > 0, total('in_flight_records')],
-    ['3-3#1', true, 1],
-  )
+  assert.deepEqual([throttled.acquired, throttled.throttleTimeMs > 0, total('in_flight_records')], ['3-3#1', true, 1])
 })
 
 test('a new leader writes the dead letters that are owed although nobody fetches', async () => {
   const { cluster, connect, member, total } = await queue(
-    {
-      'errors.deadletterqueue.topic.name': 'dlq.jobs',
-      'errors.deadletterqueue.copy.record.enable': 'true',
-    },
+    { 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'errors.deadletterqueue.copy.record.enable': 'true' },
     { configs: { 'max.message.bytes': '2000000' } },
   )
   // The second does not fit into the dead-letter topic.
@@ -188,9 +148,7 @@ test('a new leader writes the dead letters that are owed although nobody fetches
   await cluster.boot(leader)
   const configs = [{ name: 'errors.deadletterqueue.auto.create.topics.enable', value: 'true' }]
   const resources = [{ resourceType: 4, resourceName: '', configs }]
-  await cluster.settle(
-    (await connect()).send(APIS.AlterConfigs, 2, { resources, validateOnly: false }),
-  )
+  await cluster.settle((await connect()).send(APIS.AlterConfigs, 2, { resources, validateOnly: false }))
   await cluster.until('all are written', () => total('dead_lettered_records_total') === 3, 20_000)
   const reader = await cluster.connect(cluster.leaderOf('dlq.jobs')!)
   assert.deepEqual(await cluster.settle(fetchValues(reader, 'dlq.jobs', 0)), ['0:a', '1:', '2:c'])
@@ -221,17 +179,13 @@ test('a queue passes what compaction removed, and a coordinator that missed the 
   await cluster.pass(2000)
   const earliest = [{ name: STATE, partitions: [{ partitionIndex: 0, timestamp: -2 }] }]
   const coordinator = await cluster.connect(cluster.leaderOf(STATE)!)
-  const { topics } = await cluster.settle(
-    coordinator.send(APIS.ListOffsets, 1, { replicaId: -1, topics: earliest }),
-  )
+  const { topics } = await cluster.settle(coordinator.send(APIS.ListOffsets, 1, { replicaId: -1, topics: earliest }))
   assert.ok(topics[0]!.partitions[0]!.offset > logEnd!)
   await cluster.boot(behind)
   for (const id of cluster.ids.filter((other) => other !== behind)) {
     await cluster.settle(cluster.node(id).admin.drain(id), 30_000)
   }
-  await cluster.until('it leads both', () =>
-    [STATE, 'jobs'].every((topic) => cluster.leaderOf(topic) === behind),
-  )
+  await cluster.until('it leads both', () => [STATE, 'jobs'].every((topic) => cluster.leaderOf(topic) === behind))
   const two = await member('two')
   assert.equal(await cluster.settle(two.acquire()), '2-2#1')
   await cluster.settle(two.acknowledge([[2, 2, ACCEPT]]))
@@ -240,10 +194,7 @@ test('a queue passes what compaction removed, and a coordinator that missed the 
 
 test('records in tiered storage are delivered, and copied into their dead letters', async () => {
   const { cluster, connect, member, total } = await queue(
-    {
-      'errors.deadletterqueue.topic.name': 'dlq.jobs',
-      'errors.deadletterqueue.copy.record.enable': 'true',
-    },
+    { 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'errors.deadletterqueue.copy.record.enable': 'true' },
     {
       cluster: new TieredWorld().cluster('node', 1).sim,
       configs: {

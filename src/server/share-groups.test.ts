@@ -3,19 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batchOf, produce } from '../broker/testing/requests.ts'
-import {
-  findShareOffsets,
-  removeShareOffsets,
-  resetShareOffsets,
-} from '../client/share/admin-share-offsets.ts'
+import { findShareOffsets, removeShareOffsets, resetShareOffsets } from '../client/share/admin-share-offsets.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { SimCluster } from './testing/sim-cluster.ts'
 
-const SMALL = {
-  'offsets.topic.num.partitions': '1',
-  'share.coordinator.state.topic.num.partitions': '2',
-}
+const SMALL = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '2' }
 
 test('start offsets and lag survive the loss of the group coordinator, until they are deleted', async () => {
   const cluster = await SimCluster.start({ config: SMALL })
@@ -24,10 +17,7 @@ test('start offsets and lag survive the loss of the group coordinator, until the
   await cluster.settle(produce(leader, 'jobs', batchOf(['a', 'b', 'c'])))
   const client = cluster.client()
   const positions = async () =>
-    (await cluster.settle(findShareOffsets(client, 'g'), 30_000)).map(({ startOffset, lag }) => [
-      startOffset,
-      lag,
-    ])
+    (await cluster.settle(findShareOffsets(client, 'g'), 30_000)).map(({ startOffset, lag }) => [startOffset, lag])
   const offsets = [1, 0].map((offset, partition) => ({ topic: 'jobs', partition, offset }))
   await cluster.settle(resetShareOffsets(client, 'g', offsets), 30_000)
   cluster.kill(cluster.leaderOf('__consumer_offsets')!)
@@ -77,10 +67,7 @@ test('a client learns and changes nothing of a topic that it is denied, and chan
   const DENIED = ErrorCode.TOPIC_AUTHORIZATION_FAILED
   assert.equal((await heartbeat(0)).errorCode, DENIED)
   const described = await cluster.settle(
-    client.send(APIS.ShareGroupDescribe, 1, {
-      groupIds: ['g'],
-      includeAuthorizedOperations: false,
-    }),
+    client.send(APIS.ShareGroupDescribe, 1, { groupIds: ['g'], includeAuthorizedOperations: false }),
   )
   assert.deepEqual(
     described.groups.map(({ errorCode, members }) => [errorCode, members]),
@@ -90,13 +77,9 @@ test('a client learns and changes nothing of a topic that it is denied, and chan
 
   const named = both.map((topicName) => ({ topicName, partitions: [0] }))
   const asked = [null, named].map((topics) => ({ groupId: 'g', topics }))
-  const { groups } = await cluster.settle(
-    client.send(APIS.DescribeShareGroupOffsets, 1, { groups: asked }),
-  )
+  const { groups } = await cluster.settle(client.send(APIS.DescribeShareGroupOffsets, 1, { groups: asked }))
   assert.deepEqual(
-    groups.map(({ topics }) =>
-      topics.map(({ partitions: [one] }) => [one?.errorCode, one?.startOffset]),
-    ),
+    groups.map(({ topics }) => topics.map(({ partitions: [one] }) => [one?.errorCode, one?.startOffset])),
     [
       [[0, 0]],
       [

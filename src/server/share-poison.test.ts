@@ -20,10 +20,7 @@ let cluster: SimCluster
 let client: ReturnType<SimCluster['client']>
 
 before(async () => {
-  const config = {
-    'offsets.topic.num.partitions': '1',
-    'share.coordinator.state.topic.num.partitions': '1',
-  }
+  const config = { 'offsets.topic.num.partitions': '1', 'share.coordinator.state.topic.num.partitions': '1' }
   cluster = await SimCluster.start({ config })
   client = cluster.client()
   for (const topic of TOPICS) {
@@ -47,16 +44,8 @@ async function configure(groupId: string, deliveryLimit = 3): Promise<void> {
 async function beforeLastAttempts(groupId: string, ...topics: Topic[]): Promise<ShareMember[]> {
   await configure(groupId)
   const admin = await cluster.connect(1)
-  const { nodeId } = await cluster.settle(
-    admin.send(APIS.FindCoordinator, 3, { key: groupId, keyType: 0 }),
-  )
-  const join = {
-    groupId,
-    memberId: 'm',
-    memberEpoch: 0,
-    rackId: null,
-    subscribedTopicNames: topics,
-  }
+  const { nodeId } = await cluster.settle(admin.send(APIS.FindCoordinator, 3, { key: groupId, keyType: 0 }))
+  const join = { groupId, memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: topics }
   await cluster.settle((await cluster.connect(nodeId)).send(APIS.ShareGroupHeartbeat, 1, join))
   await cluster.pass(500)
   const sessions: ShareMember[] = []
@@ -65,10 +54,7 @@ async function beforeLastAttempts(groupId: string, ...topics: Topic[]): Promise<
     const { topicId } = (await cluster.settle(admin.send(APIS.Metadata, 12, asked))).topics[0]!
     const session = new ShareMember(await cluster.connect(NODES[name]), topicId, 'm', groupId)
     assert.equal(await cluster.settle(session.acquire()), '0-2#1')
-    assert.equal(
-      await cluster.settle(session.acquire({ acks: [[0, 2, RELEASE, ACCEPT, ACCEPT]] })),
-      '0-0#2',
-    )
+    assert.equal(await cluster.settle(session.acquire({ acks: [[0, 2, RELEASE, ACCEPT, ACCEPT]] })), '0-0#2')
     sessions.push(session)
   }
   return sessions

@@ -11,10 +11,7 @@ test('a partition that changes its voters is offline only if the election takes 
   const moves = new Moves(sim)
   await sim.boot(...sim.ids)
   await sim.create('t', { assignments: [[1]] })
-  const reported = () => [
-    isOffline(sim.partition(1, 't')),
-    sim.node(1).metrics.sum('chronik_partitions_offline'),
-  ]
+  const reported = () => [isOffline(sim.partition(1, 't')), sim.node(1).metrics.sum('chronik_partitions_offline')]
   await moves.begin('t', [2])
   await sim.until('an election', () => sim.partition(1, 't').leader === null)
   assert.deepEqual(reported(), [false, 0])

@@ -4,12 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { alterConfig } from '../client/admin-configs.ts'
 import { SETTLED_MS, TieredWorld } from './testing/tiered-cluster.ts'
-import {
-  initialized,
-  SMALL_INTERNAL_TOPICS,
-  transact,
-  valuesOf,
-} from './testing/transaction-script.ts'
+import { initialized, SMALL_INTERNAL_TOPICS, transact, valuesOf } from './testing/transaction-script.ts'
 
 const recordsAt = (world: TieredWorld, offset: number): string =>
   world.objects.find((key) => new RegExp(`/0{19}${offset}-.*\\.log$`).test(key))!
@@ -21,9 +16,7 @@ test('an upload that the store acknowledges and does not keep whole is repeated'
     const set = objects.set.bind(objects)
     objects.set = (key, object) => {
       if (!key.endsWith('.log')) return set(key, object)
-      return kept === undefined
-        ? objects
-        : set(key, { ...object, bytes: object.bytes.slice(0, kept) })
+      return kept === undefined ? objects : set(key, { ...object, bytes: object.bytes.slice(0, kept) })
     }
     const cluster = await world.cluster('node', 1).begin(3)
     assert.equal(cluster.sim.node(1).admin.tierOf('t', 0), undefined)
@@ -71,14 +64,11 @@ test('a follower uploads a segment again with its aborted transactions, when a c
   }
   await sim.pass(SETTLED_MS)
   const records = recordsAt(world, 0)
-  for (const key of [records, records.replace('.log', '.extras')])
-    world.s3.server.objects.delete(key)
+  for (const key of [records, records.replace('.log', '.extras')]) world.s3.server.objects.delete(key)
   assert.deepEqual([sim.leaderOf('t'), (await cluster.check()).damaged.length], [2, 2])
   await sim.pass(1000)
   assert.deepEqual((await cluster.check()).damaged, [])
-  await sim.settle(
-    alterConfig(client, { type: 'topic', name: 't' }, { 'local.retention.bytes': '1' }),
-  )
+  await sim.settle(alterConfig(client, { type: 'topic', name: 't' }, { 'local.retention.bytes': '1' }))
   await sim.pass(SETTLED_MS)
   assert.ok(cluster.localStartOn(2) > 0)
   assert.deepEqual(await sim.settle(valuesOf(client, 't')), ['commit', 'commit'])

@@ -65,7 +65,6 @@ test('what only the bucket has outlives the disks, though the metadata names a m
     assert.ok(values.length > 0)
     read.push(...values.map((value) => value.slice(value.indexOf(':') + 1, value.indexOf(' '))))
   }
-  const named = (name: string, count: number) =>
-    Array.from({ length: count }, (_, i) => `${name}${i}`)
+  const named = (name: string, count: number) => Array.from({ length: count }, (_, i) => `${name}${i}`)
   assert.deepEqual(read, [...named('old', 14), ...named('new', 10)])
 })

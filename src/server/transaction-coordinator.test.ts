@@ -13,9 +13,7 @@ const ID = 'billing'
 async function findCoordinator(cluster: SimCluster) {
   const client = await cluster.connect(cluster.up[0]!)
   for (let attempt = 0; ; attempt++) {
-    const found = await cluster.settle(
-      client.send(APIS.FindCoordinator, 3, { key: ID, keyType: 1 }),
-    )
+    const found = await cluster.settle(client.send(APIS.FindCoordinator, 3, { key: ID, keyType: 1 }))
     const isPassing =
       found.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ||
       (found.errorCode === ErrorCode.NONE && !cluster.up.includes(found.nodeId))
@@ -32,15 +30,11 @@ test('a commit that its coordinator decided reaches all partitions, although the
   await cluster.pass(100)
   const coordinator = await cluster.connect(nodeId)
   const init = { transactionalId: ID, transactionTimeoutMs: 60_000 }
-  const { producerId, producerEpoch } = await cluster.settle(
-    coordinator.send(APIS.InitProducerId, 5, init),
-  )
+  const { producerId, producerEpoch } = await cluster.settle(coordinator.send(APIS.InitProducerId, 5, init))
   const producer = { producerId, producerEpoch, baseSequence: 0 }
   const onLeader = (index: number) => cluster.connect(cluster.leaderOf('out', index)!)
   for (const index of [0, 1, 2]) {
-    const request = produceRequest('out', batchOf(['a'], { producer, transactional: true }), {
-      index,
-    })
+    const request = produceRequest('out', batchOf(['a'], { producer, transactional: true }), { index })
     const sent = (await onLeader(index)).send(APIS.Produce, 12, { ...request, transactionalId: ID })
     assert.equal((await cluster.settle(sent)).responses[0]?.partitionResponses[0]?.errorCode, 0)
   }
@@ -58,8 +52,7 @@ test('a commit that its coordinator decided reaches all partitions, although the
   for (const index of [0, 1, 2]) {
     const request = fetchRequest('out', 0, { isolationLevel: 1, partitions: [index] })
     const fetched = await cluster.settle((await onLeader(index)).send(APIS.Fetch, 11, request))
-    const { lastStableOffset, highWatermark, abortedTransactions } =
-      fetched.responses[0]!.partitions[0]!
+    const { lastStableOffset, highWatermark, abortedTransactions } = fetched.responses[0]!.partitions[0]!
     assert.ok(highWatermark >= 2)
     assert.deepEqual([lastStableOffset, abortedTransactions], [highWatermark, []])
   }
@@ -72,21 +65,12 @@ test('below their feature level, transactions are refused for good and not adver
     await cluster.boot(1)
     const { errorCode, errorMessage } = await findCoordinator(cluster)
     const software = { clientSoftwareName: 'a', clientSoftwareVersion: '1' }
-    const versions = await cluster.settle(
-      (await cluster.connect(1)).send(APIS.ApiVersions, 4, software),
-    )
+    const versions = await cluster.settle((await cluster.connect(1)).send(APIS.ApiVersions, 4, software))
     const kafkas = versions.finalizedFeatures.filter(({ name }) => !name.startsWith('chronik.'))
-    return {
-      errorCode,
-      errorMessage,
-      features: kafkas.map((one) => `${one.name}=${one.maxVersionLevel}`),
-    }
+    return { errorCode, errorMessage, features: kafkas.map((one) => `${one.name}=${one.maxVersionLevel}`) }
   }
   const before = await seen(Level.TRANSACTIONS - 1)
-  assert.deepEqual(
-    [before.errorCode, before.features],
-    [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, []],
-  )
+  assert.deepEqual([before.errorCode, before.features], [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, []])
   assert.match(before.errorMessage ?? '', /chronik cluster upgrade/)
   const after = await seen(Level.TRANSACTIONS)
   assert.deepEqual([after.errorCode, after.features], [ErrorCode.NONE, ['transaction.version=2']])

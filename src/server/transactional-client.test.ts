@@ -13,10 +13,7 @@ let cluster: SimCluster
 let client: Cluster
 
 before(async () => {
-  const config = {
-    'transaction.state.log.num.partitions': '1',
-    'offsets.topic.num.partitions': '1',
-  }
+  const config = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   cluster = await SimCluster.start({ nodes: 1, config })
   client = cluster.client()
 })

@@ -22,16 +22,12 @@ test('a committed offset survives aborted and open transactions, compaction and 
     { name: 'min.cleanable.dirty.ratio', configOperation: 0, value: '0' },
   ]
   const resources = [{ resourceType: 2, resourceName: '__consumer_offsets', configs }]
-  const altered = await cluster.settle(
-    client.send(APIS.IncrementalAlterConfigs, 1, { resources, validateOnly: false }),
-  )
+  const altered = await cluster.settle(client.send(APIS.IncrementalAlterConfigs, 1, { resources, validateOnly: false }))
   assert.equal(altered.responses[0]?.errorCode, 0)
   const init = { transactionalId: 'x', transactionTimeoutMs: 600_000 }
   const { producerId } = await cluster.settle(client.send(APIS.InitProducerId, 5, init))
   const commit = async (producerEpoch: number, committedOffset: number, version = 5) => {
-    const topics = [
-      { name: 't', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] },
-    ]
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }]
     const request = { transactionalId: 'x', groupId: 'g', producerId, producerEpoch, topics }
     const response = await cluster.settle(client.send(APIS.TxnOffsetCommit, version, request))
     return errorName(response.topics[0]!.partitions[0]!.errorCode)
@@ -67,7 +63,6 @@ test('a committed offset survives aborted and open transactions, compaction and 
   await restart()
   assert.equal(await fetch(true), 20)
   const read = fetchRequest('__consumer_offsets', 0)
-  const { records } = (await cluster.settle(client.send(APIS.Fetch, 11, read))).responses[0]!
-    .partitions[0]!
+  const { records } = (await cluster.settle(client.send(APIS.Fetch, 11, read))).responses[0]!.partitions[0]!
   assert.notEqual([...dataRecordsIn(records!)][0]?.offset, 0, 'the first commit was compacted away')
 })

@@ -55,8 +55,7 @@ type End = 'commit' | 'abort' | 'open'
 /** Creates the topic if need be, and writes one record in each transaction. */
 async function transact(transactionalId: string, topic: string, ends: readonly End[]) {
   const producer = new TransactionalProducer(client, { transactionalId })
-  if (node.admin.partitionCount(topic) === 0)
-    await api.call('createTopic', { body: { name: topic } })
+  if (node.admin.partitionCount(topic) === 0) await api.call('createTopic', { body: { name: topic } })
   await producer.init()
   for (const end of ends) {
     await producer.begin()
@@ -69,11 +68,7 @@ async function transact(transactionalId: string, topic: string, ends: readonly E
 }
 
 async function metric(name: string, group: string): Promise<number> {
-  const { body } = await callHttp(node.http!, {
-    method: 'GET',
-    path: '/metrics',
-    timeoutMs: 10_000,
-  })
+  const { body } = await callHttp(node.http!, { method: 'GET', path: '/metrics', timeoutMs: 10_000 })
   return Number(new RegExp(`^${name}\\{group="${group}",.*\\} (\\d+)$`, 'm').exec(body)?.[1])
 }
 
@@ -126,10 +121,7 @@ test('the transaction that holds back a partition is found, and aborted only as 
   assert.deepEqual(await held(), [[3, 'second']])
   await assert.rejects(first.commit())
   await second.commit()
-  const late = await api.refused('abortTransaction', {
-    params: { transactionalId: 'second' },
-    body: {},
-  })
+  const late = await api.refused('abortTransaction', { params: { transactionalId: 'second' }, body: {} })
   assert.match(late.message, /already committed/)
   assert.deepEqual(
     audited.map((one) => [one['transactionalId'], one['outcome'], one['by']]),
@@ -153,10 +145,7 @@ test('markers and aborted records count neither as lag nor as the newest records
   }
   const { groups } = await api.call('groups', { query: { topic: 'ledger' } })
   assert.deepEqual(Object.fromEntries(groups.map(({ id, lag }) => [id.slice(3), lag])), lags)
-  const { records } = await api.call('records', {
-    params: { name: 'ledger' },
-    query: { latest: 2 },
-  })
+  const { records } = await api.call('records', { params: { name: 'ledger' }, query: { latest: 2 } })
   assert.deepEqual(
     records.map(({ offset }) => offset),
     [2, 6],
@@ -174,12 +163,10 @@ test("a consumer group shows a member's target while it differs from the assignm
   }
   const { type, state, memberList } = await api.call('group', { params: { id: 'modern' } })
   assert.deepEqual([type, state], ['consumer', 'Reconciling'])
-  assert.deepEqual(
-    memberList
-      .map((one) => `${one.partitions.length} to ${one.targetPartitions?.length}`)
-      .toSorted(),
-    ['0 to 1', '2 to 1'],
-  )
+  assert.deepEqual(memberList.map((one) => `${one.partitions.length} to ${one.targetPartitions?.length}`).toSorted(), [
+    '0 to 1',
+    '2 to 1',
+  ])
 })
 
 test('a queue shows its records, and is reset and deleted once it has no members', async () => {
@@ -197,10 +184,7 @@ test('a queue shows its records, and is reset and deleted once it has no members
   await Promise.all([worker.acknowledge(records[0]!, 'reject'), worker.poll(0)])
   const busy = await api.call('group', { params })
   const figures = { waiting: 0, inFlight: 3, redelivered: 0, archived: 1, deadLettered: 0 }
-  assert.deepEqual(
-    [busy.type, busy.lag, busy.queue],
-    ['share', 3, { ...figures, deadLetterError: null }],
-  )
+  assert.deepEqual([busy.type, busy.lag, busy.queue], ['share', 3, { ...figures, deadLetterError: null }])
   const reset = { params, body: { topic: 'jobs', to: 'earliest' } }
   assert.equal((await api.refused('resetOffsets', reset)).code, 'NON_EMPTY_GROUP')
   assert.equal((await api.refused('deleteGroup', { params })).code, 'NON_EMPTY_GROUP')
@@ -221,10 +205,7 @@ test('a queue shows its records, and is reset and deleted once it has no members
 
 test('a queue says why its dead letters cannot be written', async () => {
   const params = { id: 'failing' }
-  const set = {
-    'share.auto.offset.reset': 'earliest',
-    'errors.deadletterqueue.topic.name': 'dlq.missing',
-  }
+  const set = { 'share.auto.offset.reset': 'earliest', 'errors.deadletterqueue.topic.name': 'dlq.missing' }
   await api.call('changeGroupConfigs', { params, body: { set } })
   await transact('failures', 'failures', ['commit'])
   const worker = new ShareConsumer(client, { groupId: 'failing', topics: ['failures'] })
@@ -235,7 +216,5 @@ test('a queue says why its dead letters cannot be written', async () => {
   let group = await api.call('group', { params })
   while (group.queue?.deadLetterError === null) group = await api.call('group', { params })
   assert.match(group.queue?.deadLetterError ?? '', /dlq.missing does not exist/)
-  assert.ok(
-    group.offsets.some(({ queue }) => queue?.deadLetterError === group.queue?.deadLetterError),
-  )
+  assert.ok(group.offsets.some(({ queue }) => queue?.deadLetterError === group.queue?.deadLetterError))
 })

@@ -45,11 +45,7 @@ class World {
   }
 
   /** As a client of one node. */
-  async as<T>(
-    id: number,
-    login: ClientLogin,
-    action: (cluster: Cluster) => Promise<T>,
-  ): Promise<T> {
+  async as<T>(id: number, login: ClientLogin, action: (cluster: Cluster) => Promise<T>): Promise<T> {
     const cluster = new Cluster(this.client, {
       ...{ bootstrap: [{ host: `node-${id}`, port: 9092 }], login, requestTimeoutMs: 5_000 },
     })
@@ -64,8 +60,7 @@ class World {
 
 const mechanism = 'SCRAM-SHA-512'
 const admin: ClientLogin = { mechanism, user: 'admin', password: 'first' }
-const names = async (cluster: Cluster): Promise<string[]> =>
-  (await listUsers(cluster)).map(({ name }) => name)
+const names = async (cluster: Cluster): Promise<string[]> => (await listUsers(cluster)).map(({ name }) => name)
 
 test('who is made at one node logs in at every other; the first user is not made again', async () => {
   const world = new World()
@@ -73,10 +68,7 @@ test('who is made at one node logs in at every other; the first user is not made
   for (const id of IDS) assert.deepEqual(await world.as(id, admin, names), ['admin'])
   await world.as(2, admin, (cluster) => setPassword(cluster, 'alice', 'a'))
   const alice: ClientLogin = { mechanism: 'PLAIN', user: 'alice', password: 'a' }
-  await assert.rejects(
-    world.as(3, alice, names),
-    /does not enable the SASL mechanism PLAIN; it enables SCRAM-SHA-256/,
-  )
+  await assert.rejects(world.as(3, alice, names), /does not enable the SASL mechanism PLAIN; it enables SCRAM-SHA-256/)
   for (const id of IDS) await world.as(id, { ...alice, mechanism }, names)
   await world.as(3, { ...alice, mechanism }, (cluster) => removeUser(cluster, 'admin'))
   await world.stop()

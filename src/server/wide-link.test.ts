@@ -70,12 +70,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       const batches = [batch]
       if (step.end !== 'none') {
         const producerEpoch = given.producerEpoch!
-        const ending = {
-          producerId,
-          producerEpoch,
-          coordinatorEpoch,
-          committed: step.end === 'commit',
-        }
+        const ending = { producerId, producerEpoch, coordinatorEpoch, committed: step.end === 'commit' }
         const marker = buildMarker(ending, Number.MAX_SAFE_INTEGER)
         header.putInt64(marker, header.BASE_OFFSET_AT, header.nextOffsetAt(batch, 0))
         batches.push(marker)
@@ -103,9 +98,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
       )
     }
     await cluster.settle(link.promote())
-    const kept = [...newest.values(), await compact(cluster, client)].filter(
-      (offset) => offset !== undefined,
-    )
+    const kept = [...newest.values(), await compact(cluster, client)].filter((offset) => offset !== undefined)
     assert.deepEqual(
       (await read()).filter(({ value }) => value !== null).map(({ offset }) => offset),
       kept.toSorted((a, b) => a - b),
@@ -121,11 +114,7 @@ test('compaction removes more offsets than one filler stands for: below the log 
   const logStart = 10_000_000_000
   const next = logStart + FILLER_OFFSETS_MAX + 1
   const batches = [
-    foreignBatch({
-      baseOffset: BigInt(logStart),
-      lastOffsetDelta: FILLER_OFFSETS_MAX,
-      records: [record(0)],
-    }),
+    foreignBatch({ baseOffset: BigInt(logStart), lastOffsetDelta: FILLER_OFFSETS_MAX, records: [record(0)] }),
     foreignBatch({ baseOffset: BigInt(next), records: [record(0)] }),
   ]
   await cluster.settle(link.append(batches, logStart))

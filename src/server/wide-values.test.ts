@@ -90,9 +90,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
         expected,
       )
     }
-    const [largest] = await cluster.settle(
-      findOffsets(client, [{ ...A, at: { timestampMs: MAX_TIMESTAMP } }]),
-    )
+    const [largest] = await cluster.settle(findOffsets(client, [{ ...A, at: { timestampMs: MAX_TIMESTAMP } }]))
     assert.ok(largest!.timestampMs >= largestMs)
     const leader = await cluster.settle(leaderOf(client))
     const asked = { topics: [{ name: A.topic, partitionIndexes: [0] }] }
@@ -100,10 +98,7 @@ for (let seed = 1; seed <= SEEDS; seed++) {
     assert.equal(topics[0]!.partitions[0]!.errorCode, ErrorCode.NONE)
 
     await cluster.settle(
-      alterConfig(client, TOPIC, {
-        'cleanup.policy': 'compact',
-        'delete.retention.ms': LONG_MAX_TEXT,
-      }),
+      alterConfig(client, TOPIC, { 'cleanup.policy': 'compact', 'delete.retention.ms': LONG_MAX_TEXT }),
     )
     await cluster.pass(2_000)
     await cluster.settle(writeBatch(client, A, ['last']))
@@ -122,19 +117,12 @@ test('segments that begin with a boundary timestamp are tiered and read back', a
   const world = new TieredWorld()
   const { sim } = world.cluster('node', 1)
   await sim.boot(1)
-  const tiered = {
-    'remote.storage.enable': 'true',
-    'segment.bytes': '4096',
-    'local.retention.bytes': '1',
-  }
+  const tiered = { 'remote.storage.enable': 'true', 'segment.bytes': '4096', 'local.retention.bytes': '1' }
   await sim.create('a', { configs: { ...RESTORING, ...tiered } })
   const client = sim.client()
   const timestamps = [-(2n ** 63n), -5n, NANOSECONDS, 2n ** 63n - 1n, 0n]
   for (const [offset, timestamp] of timestamps.entries()) {
-    const batch = foreignBatch({
-      baseOffset: BigInt(offset),
-      records: [{ timestamp, key: 0, valueBytes: 3_000 }],
-    })
+    const batch = foreignBatch({ baseOffset: BigInt(offset), records: [{ timestamp, key: 0, valueBytes: 3_000 }] })
     assert.equal(await sim.settle(restore(client, batch)), ErrorCode.NONE)
   }
   await sim.settle(alterConfig(client, TOPIC, { 'chronik.restoring': null }))
@@ -175,17 +163,11 @@ test('a cluster gets no wide timestamp that its feature level lacks', async () =
 
 test('records behind a gap of more than 2^31 offsets are read, searched and compacted', async () => {
   const cluster = await SimCluster.start({ nodes: 1, config: { 'log.cleaner.backoff.ms': '1000' } })
-  await cluster.create('a', {
-    configs: { ...RESTORING, 'index.interval.bytes': '0', 'segment.ms': '1000' },
-  })
+  await cluster.create('a', { configs: { ...RESTORING, 'index.interval.bytes': '0', 'segment.ms': '1000' } })
   const client = cluster.client()
   const gap = 3 * FILLER_OFFSETS_MAX
   const fillers = [0, 1, 2].map((i) =>
-    fillerBatch(
-      asOffset(i * FILLER_OFFSETS_MAX),
-      asOffset((i + 1) * FILLER_OFFSETS_MAX - 1),
-      asLeaderEpoch(0),
-    ),
+    fillerBatch(asOffset(i * FILLER_OFFSETS_MAX), asOffset((i + 1) * FILLER_OFFSETS_MAX - 1), asLeaderEpoch(0)),
   )
   const timestamps = [2n ** 53n - 9n, 2n ** 53n - 7n, 2n ** 53n - 5n]
   const batches = timestamps.map((timestamp, i) =>
@@ -195,10 +177,7 @@ test('records behind a gap of more than 2^31 offsets are read, searched and comp
       maxTimestamp: NANOSECONDS,
     }),
   )
-  assert.equal(
-    await cluster.settle(restore(client, Buffer.concat([...fillers, ...batches]))),
-    ErrorCode.NONE,
-  )
+  assert.equal(await cluster.settle(restore(client, Buffer.concat([...fillers, ...batches]))), ErrorCode.NONE)
   await cluster.settle(alterConfig(client, TOPIC, { 'chronik.restoring': null }))
   await cluster.stop(1)
   await cluster.boot(1)

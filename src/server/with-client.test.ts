@@ -40,11 +40,7 @@ async function world(seed: number): Promise<World> {
     requestTimeoutMs: 3000,
     connectTimeoutMs: 1000,
   })
-  const topic = {
-    name: TOPIC,
-    partitions: PARTITIONS.length,
-    configs: { 'segment.bytes': '40000' },
-  }
+  const topic = { name: TOPIC, partitions: PARTITIONS.length, configs: { 'segment.bytes': '40000' } }
   await simulation.settle(createTopic(cluster, topic))
   return { simulation, host, cluster }
 }
@@ -67,8 +63,7 @@ function harass({ simulation, host }: World, untilMs: number): void {
 }
 
 const valueOf = (id: number): Uint8Array => new TextEncoder().encode(`${id}`)
-const idOf = (record: ConsumedRecord): number =>
-  Number(new TextDecoder().decode(record.value ?? undefined))
+const idOf = (record: ConsumedRecord): number => Number(new TextDecoder().decode(record.value ?? undefined))
 
 type Fate = number | 'refused' | 'unknown'
 
@@ -80,12 +75,7 @@ async function produceUntil({ simulation, cluster }: World, untilMs: number): Pr
   while (simulation.nowMs < untilMs) {
     for (let i = chance.between(1, 10); i > 0; i--) {
       const id = fates.length
-      const record = {
-        topic: TOPIC,
-        partition: id % PARTITIONS.length,
-        key: null,
-        value: valueOf(id),
-      }
+      const record = { topic: TOPIC, partition: id % PARTITIONS.length, key: null, value: valueOf(id) }
       fates.push(
         producer.send(record).then(
           ({ offset }) => offset,
@@ -120,8 +110,7 @@ test('what was acknowledged survives kills and power cuts, once and in order', a
     const offsets = new Map(read.map((record) => [idOf(record), record.offset]))
     assert.equal(offsets.size, read.length, `seed ${seed}: something was written twice`)
     fates.forEach((fate, id) => {
-      if (typeof fate === 'number')
-        assert.equal(offsets.get(id), fate, `seed ${seed}: record ${id}`)
+      if (typeof fate === 'number') assert.equal(offsets.get(id), fate, `seed ${seed}: record ${id}`)
       if (fate === 'refused') assert.equal(offsets.has(id), false, `seed ${seed}: record ${id}`)
     })
     for (const partition of PARTITIONS) {

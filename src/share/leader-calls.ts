@@ -6,18 +6,7 @@ import { CallError } from '../cluster/rpc.ts'
 import { CallMethod } from '../cluster/methods.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../protocol/message.ts'
-import {
-  array,
-  bytes,
-  field,
-  int16,
-  int32,
-  int64,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../protocol/schema.ts'
+import { array, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSource } from './ports.ts'
 
@@ -29,10 +18,7 @@ export const leaderCallRequest = versioned({
   versions: [0, 0],
   flexibleSince: 0,
   fields: [
-    field(
-      'appends',
-      array(struct([field('topicId', uuid), field('partition', int32), field('batch', bytes)])),
-    ),
+    field('appends', array(struct([field('topicId', uuid), field('partition', int32), field('batch', bytes)]))),
     field(
       'describes',
       array(
@@ -44,10 +30,7 @@ export const leaderCallRequest = versioned({
         ]),
       ),
     ),
-    field(
-      'resumes',
-      array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)])),
-    ),
+    field('resumes', array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)]))),
   ],
 })
 
@@ -56,10 +39,7 @@ export const leaderCallResponse = versioned({
   versions: [0, 0],
   flexibleSince: 0,
   fields: [
-    field(
-      'appended',
-      array(struct([field('errorCode', int16), field('errorMessage', nullable(string))])),
-    ),
+    field('appended', array(struct([field('errorCode', int16), field('errorMessage', nullable(string))]))),
     field(
       'described',
       array(
@@ -83,20 +63,12 @@ export type LeaderFigures = CallResponse['described'][number]
 /** The share partitions of this node. */
 interface LedSharePartitions {
   /** What is in memory of it. */
-  get(
-    id: SharePartitionId,
-  ): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
+  get(id: SharePartitionId): { readonly acquiredCount: number; readonly deadLetterError: string | null } | undefined
   resumeDeadLetters(id: SharePartitionId, source: ShareSource): void
 }
 
 const NO_REQUEST: CallRequest = { appends: [], describes: [], resumes: [] }
-const UNKNOWN: LeaderFigures = {
-  logStartOffset: -1,
-  endOffset: -1,
-  skipped: 0,
-  inFlight: -1,
-  deadLetterError: null,
-}
+const UNKNOWN: LeaderFigures = { logStartOffset: -1, endOffset: -1, skipped: 0, inFlight: -1, deadLetterError: null }
 const NO_LEADER: ShareOutcome = { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
 
 export class ShareLeaderCalls {
@@ -107,20 +79,13 @@ export class ShareLeaderCalls {
     this.#cluster = cluster
     this.#partitions = partitions
     cluster.calls?.handle(CallMethod.SHARE_PARTITION, async (_from, body) =>
-      encodeVersioned(
-        leaderCallResponse,
-        0,
-        await this.#serve(decodeVersioned(leaderCallRequest, body).value),
-      ),
+      encodeVersioned(leaderCallResponse, 0, await this.#serve(decodeVersioned(leaderCallRequest, body).value)),
     )
   }
 
   /** Resolves with 0 once the batch is committed. After an error it may be in the log all the same. */
   async append(to: ShareTopicPartition, batch: Uint8Array): Promise<ShareOutcome> {
-    const response = await this.#call(this.#cluster.leaderOf(to), {
-      ...NO_REQUEST,
-      appends: [{ ...to, batch }],
-    })
+    const response = await this.#call(this.#cluster.leaderOf(to), { ...NO_REQUEST, appends: [{ ...to, batch }] })
     return (response?.appended[0] as ShareOutcome | undefined) ?? NO_LEADER
   }
 
@@ -129,10 +94,7 @@ export class ShareLeaderCalls {
     const figures = ids.map(() => UNKNOWN)
     const byLeader = Map.groupBy(ids.keys(), (i) => this.#cluster.leaderOf(ids[i]!))
     const asked = Array.from(byLeader, async ([leader, positions]) => {
-      const response = await this.#call(leader, {
-        ...NO_REQUEST,
-        describes: positions.map((i) => ids[i]!),
-      })
+      const response = await this.#call(leader, { ...NO_REQUEST, describes: positions.map((i) => ids[i]!) })
       response?.described.forEach((one, i) => (figures[positions[i]!] = one))
     })
     await Promise.all(asked)
@@ -170,24 +132,19 @@ export class ShareLeaderCalls {
       if (source !== undefined) this.#partitions().resumeDeadLetters(id, source)
     }
     // The log takes the bytes over, so they must not be part of a frame.
-    const appended = appends.map(
-      async (to) => this.#cluster.source(to)?.append(new Uint8Array(to.batch)) ?? NO_LEADER,
-    )
+    const appended = appends.map(async (to) => this.#cluster.source(to)?.append(new Uint8Array(to.batch)) ?? NO_LEADER)
     const described = describes.map((id) => this.#describe(id))
     return { appended: await Promise.all(appended), described: await Promise.all(described) }
   }
 
   async #describe({ startOffset, ...id }: Described): Promise<LeaderFigures> {
     const source = this.#cluster.source(id)
-    if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE)
-      return UNKNOWN
+    if (source === undefined || (await source.confirmLeadership()) !== ErrorCode.NONE) return UNKNOWN
     const isolation = this.#cluster.groupConfigs(id.groupId)['share.isolation.level']
     const from = Math.max(startOffset, source.logStartOffset)
     // Deleted offsets are skipped too.
     const skipped =
-      startOffset < 0
-        ? 0
-        : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
+      startOffset < 0 ? 0 : from - startOffset + (await source.countSkipped(from, isolation === 'read_committed'))
     const loaded = this.#partitions().get(id)
     return {
       skipped,

@@ -13,43 +13,23 @@ const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const id = { groupId: 'workers', ...partition }
 const state = {
   ...{ stateEpoch: 4, leaderEpoch: 5, startOffset: 10, createTimestamp: 1_700_000_000_000 },
-  stateBatches: [
-    { firstOffset: 11, lastOffset: 12, deliveryState: 3, deliveryCount: 2, retryAtMs: 77 },
-  ],
+  stateBatches: [{ firstOffset: 11, lastOffset: 12, deliveryState: 3, deliveryCount: 2, retryAtMs: 77 }],
   totals: { redelivered: 9, archived: 2, deadLettered: 1 },
 }
 
-function sample<Value extends Input, Input>(
-  format: MessageFormat<Value, Input>,
-  value: NoInfer<Value>,
-) {
+function sample<Value extends Input, Input>(format: MessageFormat<Value, Input>, value: NoInfer<Value>) {
   const hex = Buffer.from(encodeVersioned(format, 0, value)).toString('hex')
-  return {
-    value,
-    hex,
-    decode: (bytes: Uint8Array): unknown => decodeVersioned(format, bytes).value,
-  }
+  return { value, hex, decode: (bytes: Uint8Array): unknown => decodeVersioned(format, bytes).value }
 }
 
 test('the RPCs of level 10 are read and written as they were', () => {
   const eraStarts = [{ era: 1, startOffset: 8 }]
   const samples = [
     sample(stateCallRequest, {
-      commands: Object.values(StateCommandKind).map((kind) => ({
-        kind,
-        shard: 6,
-        ...id,
-        ...state,
-        eraStarts,
-      })),
+      commands: Object.values(StateCommandKind).map((kind) => ({ kind, shard: 6, ...id, ...state, eraStarts })),
     }),
     sample(stateCallResponse, {
-      results: [
-        {
-          errorCode: 15,
-          states: [{ ...partition, ...state, deliveryCompleteCount: 7, archivingCount: 2 }],
-        },
-      ],
+      results: [{ errorCode: 15, states: [{ ...partition, ...state, deliveryCompleteCount: 7, archivingCount: 2 }] }],
     }),
     sample(leaderCallRequest, {
       appends: [{ ...partition, batch: Uint8Array.of(1, 2, 3) }],
@@ -58,9 +38,7 @@ test('the RPCs of level 10 are read and written as they were', () => {
     }),
     sample(leaderCallResponse, {
       appended: [{ errorCode: 10, errorMessage: 'too large' }],
-      described: [
-        { logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: 'missing' },
-      ],
+      described: [{ logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: 'missing' }],
     }),
   ]
   checkFixture('share-rpc', samples)

@@ -33,15 +33,8 @@ export interface ShareGroupFigures {
 }
 
 export function shareLag(
-  {
-    startOffset,
-    deliveryCompleteCount,
-  }: Pick<ReportedState, 'startOffset' | 'deliveryCompleteCount'>,
-  {
-    logStartOffset,
-    endOffset,
-    skipped,
-  }: Pick<LeaderFigures, 'logStartOffset' | 'endOffset' | 'skipped'>,
+  { startOffset, deliveryCompleteCount }: Pick<ReportedState, 'startOffset' | 'deliveryCompleteCount'>,
+  { logStartOffset, endOffset, skipped }: Pick<LeaderFigures, 'logStartOffset' | 'endOffset' | 'skipped'>,
 ): number {
   if (startOffset < 0 || endOffset < 0) return -1
   // Completed offsets may be among those that retention has deleted, and may be markers.
@@ -49,14 +42,9 @@ export function shareLag(
   return Math.max(0, endOffset - startOffset - doneCount)
 }
 
-export function shareFiguresOf(
-  topic: string,
-  state: ReportedState,
-  leader: LeaderFigures,
-): SharePartitionFigures {
+export function shareFiguresOf(topic: string, state: ReportedState, leader: LeaderFigures): SharePartitionFigures {
   const { topicId, partition, leaderEpoch, archivingCount, totals } = state
-  const startOffset =
-    state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
+  const startOffset = state.startOffset < 0 ? state.startOffset : Math.max(state.startOffset, leader.logStartOffset)
   const { endOffset, inFlight, deadLetterError } = leader
   const lag = shareLag(state, leader)
   return {

@@ -44,9 +44,7 @@ export interface ShareMetricSources {
 }
 
 /** Returns the function that counts acknowledgements. */
-export function declareAcknowledgementMetric(
-  metrics: Metrics,
-): (acknowledgements: readonly Acknowledgement[]) => void {
+export function declareAcknowledgementMetric(metrics: Metrics): (acknowledgements: readonly Acknowledgement[]) => void {
   const counters = metrics.counters({
     name: 'chronik_share_acknowledged_records_total',
     help: 'Records that share consumers acknowledged on this node, by type: accept, release, reject, renew or gap',
@@ -62,11 +60,7 @@ export function declareAcknowledgementMetric(
 
 export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSources): void {
   const { cluster, coordinator, partitions, endOf, skippedFrom } = sources
-  metrics.read(
-    'gauge',
-    { name: 'chronik_share_sessions', help: 'Share sessions on this node' },
-    sources.sessionCount,
-  )
+  metrics.read('gauge', { name: 'chronik_share_sessions', help: 'Share sessions on this node' }, sources.sessionCount)
   metrics.read(
     'gauge',
     {
@@ -77,15 +71,10 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
   )
   metrics.readEach(
     'gauge',
-    {
-      name: 'chronik_share_in_flight_records',
-      help: 'Records that consumers of a share group have locked',
-      labels,
-    },
+    { name: 'chronik_share_in_flight_records', help: 'Records that consumers of a share group have locked', labels },
     function* () {
       for (const { id, source, isLoaded, acquiredCount } of partitions.all()) {
-        if (isLoaded)
-          yield { labels: [id.groupId, source.topic, String(id.partition)], value: acquiredCount }
+        if (isLoaded) yield { labels: [id.groupId, source.topic, String(id.partition)], value: acquiredCount }
       }
     },
   )
@@ -94,19 +83,15 @@ export function declareShareMetrics(metrics: Metrics, sources: ShareMetricSource
     help: string,
     valueOf: (state: ShareSnapshot, topic: string, id: SharePartitionId) => number,
   ): void =>
-    metrics.readEach(
-      name.endsWith('_total') ? 'counter' : 'gauge',
-      { name, help, labels },
-      function* () {
-        for (const { id, state } of coordinator.coordinated()) {
-          const topic = cluster.topicById(id.topicId)?.name
-          const value = topic === undefined ? -1 : valueOf(state, topic, id)
-          yield topic === undefined || value < 0
-            ? undefined
-            : { labels: [id.groupId, topic, String(id.partition)], value }
-        }
-      },
-    )
+    metrics.readEach(name.endsWith('_total') ? 'counter' : 'gauge', { name, help, labels }, function* () {
+      for (const { id, state } of coordinator.coordinated()) {
+        const topic = cluster.topicById(id.topicId)?.name
+        const value = topic === undefined ? -1 : valueOf(state, topic, id)
+        yield topic === undefined || value < 0
+          ? undefined
+          : { labels: [id.groupId, topic, String(id.partition)], value }
+      }
+    })
   ofState(
     'chronik_share_lag_records',
     'Records of a partition that a share group has neither accepted nor archived',

@@ -44,53 +44,34 @@ export class Share {
 
   constructor({ env, cluster, longPoll, metrics }: ShareOptions) {
     this.#cluster = cluster
-    this.coordinator = new ShareCoordinator(env, cluster, (ids) =>
-      this.#leaders.resumeDeadLetters(ids),
-    )
+    this.coordinator = new ShareCoordinator(env, cluster, (ids) => this.#leaders.resumeDeadLetters(ids))
     this.#client = new ShareStateClient(env, cluster, this.coordinator)
     this.state = new ShareStateAdmin(cluster, this.#client)
     this.#leaders = new ShareLeaderCalls(cluster, () => this.#partitions)
     this.#cache = new ShareReadCache(cluster.brokerConfigs()['chronik.share.read.cache.bytes'])
     const deadLetters = new DeadLetterTopics(env, cluster, this.#leaders)
-    this.#partitions = new SharePartitions({
-      env,
-      cluster,
-      client: this.#client,
-      cache: this.#cache,
-      deadLetters,
-    })
+    this.#partitions = new SharePartitions({ env, cluster, client: this.#client, cache: this.#cache, deadLetters })
     this.requests = new ShareRequests({
       env,
       cluster,
       longPoll,
       partitions: this.#partitions,
       bounds: new BoundLog(env),
-      onAcknowledged:
-        metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics),
+      onAcknowledged: metrics === undefined ? () => undefined : declareAcknowledgementMetric(metrics),
     })
   }
 
   /** The figures of the given partitions, or of all that the group has. Works from any node. */
-  async describe(
-    groupId: string,
-    partitions?: readonly ShareTopicPartition[],
-  ): Promise<ShareGroupFigures> {
+  async describe(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<ShareGroupFigures> {
     const { errorCode, states } = await this.state.list(groupId, partitions)
     const leaders = await this.#leaders.describe(
-      states.map(({ topicId, partition, startOffset }) => ({
-        groupId,
-        topicId,
-        partition,
-        startOffset,
-      })),
+      states.map(({ topicId, partition, startOffset }) => ({ groupId, topicId, partition, startOffset })),
     )
     const figures = states.flatMap((state, i) => {
       const topic = this.#cluster.topicById(state.topicId)
       return topic === undefined ? [] : [shareFiguresOf(topic.name, state, leaders[i]!)]
     })
-    figures.sort((a, b) =>
-      a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
-    )
+    figures.sort((a, b) => (a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1))
     return { errorCode, partitions: figures }
   }
 
@@ -110,12 +91,7 @@ export class Share {
 
   declareMetrics(metrics: Metrics, ends: Pick<ShareMetricSources, 'endOf' | 'skippedFrom'>): void {
     declareShareMetrics(metrics, {
-      ...{
-        cluster: this.#cluster,
-        coordinator: this.coordinator,
-        partitions: this.#partitions,
-        ...ends,
-      },
+      ...{ cluster: this.#cluster, coordinator: this.coordinator, partitions: this.#partitions, ...ends },
       sessionCount: () => this.requests.sessions.size,
       cacheBytes: () => this.#cache.bytes,
     })

@@ -41,10 +41,7 @@ export function checkedSummary(
     lastOffset >= baseOffset &&
     Number.isSafeInteger(lastOffset)
   if (!plausible) {
-    throw new StoreError(
-      'corrupt',
-      `there is no valid batch at byte ${where.position} (offset ${baseOffset})`,
-    )
+    throw new StoreError('corrupt', `there is no valid batch at byte ${where.position} (offset ${baseOffset})`)
   }
   return { baseOffset, lastOffset, bytes: size, maxTimestampMs: maxTimestampAt(bytes, at) }
 }
@@ -66,20 +63,14 @@ export async function scanBatches(
     const wanted = Math.min(block.length, range.end - position)
     const read = await file.read(block.subarray(0, wanted), position)
     if (read < BATCH_HEADER_BYTES) {
-      throw new StoreError(
-        'corrupt',
-        `the segment ends at byte ${position + read}, not ${range.end}`,
-      )
+      throw new StoreError('corrupt', `the segment ends at byte ${position + read}, not ${range.end}`)
     }
     const blockAt = position
     while (position < range.end && position - blockAt + BATCH_HEADER_BYTES <= read) {
       const at = position - blockAt
       const where = { position, end: range.end, offsetMin: range.base, baseOffset }
       const batch = checkedSummary(block, at, where)
-      if (
-        position === from.position &&
-        (from.lastOffset ?? batch.lastOffset) !== batch.lastOffset
-      ) {
+      if (position === from.position && (from.lastOffset ?? batch.lastOffset) !== batch.lastOffset) {
         throw new StoreError('corrupt', `the batch at byte ${position} does not match the index`)
       }
       if (!onBatch(batch, position)) return

@@ -135,8 +135,7 @@ export class ByteReader {
   i64(): number {
     const at = this.#take(8)
     const value = this.#buffer.readInt32BE(at) * TWO_32 + this.#buffer.readUInt32BE(at + 4)
-    if (!Number.isSafeInteger(value))
-      throw new FormatError(`an integer is out of range at byte ${at}`)
+    if (!Number.isSafeInteger(value)) throw new FormatError(`an integer is out of range at byte ${at}`)
     return value
   }
 
@@ -154,9 +153,7 @@ export class ByteReader {
 
   #take(count: number): number {
     if (count > this.remaining)
-      throw new FormatError(
-        `the data ends early: ${count} more bytes were expected at byte ${this.#at}`,
-      )
+      throw new FormatError(`the data ends early: ${count} more bytes were expected at byte ${this.#at}`)
     const at = this.#at
     this.#at += count
     return at

@@ -12,13 +12,7 @@ import type { Disk } from '../env/disk.ts'
 import { ByteReader, ByteWriter, FormatError, NewerFormatError } from './byte-io.ts'
 import { readFileIfThere, writeFileWhole } from './files.ts'
 import type { Generation } from './journal-frame.ts'
-import {
-  decodeConfig,
-  readDescriptor,
-  encodeConfig,
-  writeDescriptor,
-  NO_DESCRIPTOR,
-} from './journal-record.ts'
+import { decodeConfig, readDescriptor, encodeConfig, writeDescriptor, NO_DESCRIPTOR } from './journal-record.ts'
 import { LogState } from './log-state.ts'
 import { NodeState } from './node-state.ts'
 import { storedPiece, type Piece } from './piece.ts'
@@ -109,9 +103,7 @@ export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
   if (head.u32() !== MAGIC) throw new FormatError('not a checkpoint')
   const version = head.u16()
   if (version > VERSION) {
-    throw new NewerFormatError(
-      `checkpoint version ${version} is newer than ${VERSION}, the newest known here`,
-    )
+    throw new NewerFormatError(`checkpoint version ${version} is newer than ${VERSION}, the newest known here`)
   }
   head.u16()
   const bodyBytes = head.u32()
@@ -212,21 +204,13 @@ function decodeLog(input: ByteReader, version: number): LogState {
 
 function decodePiece(input: ByteReader): Piece {
   return storedPiece(
-    {
-      base: asOffset(input.i64()),
-      end: asOffset(input.i64()),
-      bytes: input.u32(),
-      maxTimestampMs: input.i64(),
-    },
+    { base: asOffset(input.i64()), end: asOffset(input.i64()), bytes: input.u32(), maxTimestampMs: input.i64() },
     { sequence: input.i64(), position: input.i64(), bytes: input.u32(), crc: input.u32() },
   )
 }
 
 /** Undefined when there is none. Throws FormatError on damage. */
-export async function readCheckpoint(
-  disk: Disk,
-  directory: string,
-): Promise<Checkpoint | undefined> {
+export async function readCheckpoint(disk: Disk, directory: string): Promise<Checkpoint | undefined> {
   const bytes = await readFileIfThere(disk, `${directory}/${CHECKPOINT_FILE}`)
   return bytes === undefined ? undefined : decodeCheckpoint(bytes)
 }

@@ -236,13 +236,7 @@ export class Committer {
       }
       this.#filesFollow(group, log)
     }
-    group.add(log, {
-      type: 'truncate',
-      incarnation: log.incarnation,
-      epoch,
-      offset,
-      keptBytes,
-    })
+    group.add(log, { type: 'truncate', incarnation: log.incarnation, epoch, offset, keptBytes })
   }
 
   #takeInstall(group: CommitGroup, log: Log, op: InstallOp): void {
@@ -252,14 +246,7 @@ export class Committer {
     const { logStart, begin = logStart, epochs, tombstonesRemovedBelow = asOffset(0) } = op.to
     const above = begin > logStart ? { begin } : {}
     const { incarnation } = log
-    group.add(log, {
-      type: 'install',
-      incarnation,
-      logStart,
-      ...above,
-      epochs,
-      tombstonesRemovedBelow,
-    })
+    group.add(log, { type: 'install', incarnation, logStart, ...above, epochs, tombstonesRemovedBelow })
   }
 
   /** Behind a truncation in one frame it is left out: what the truncation's place was found in is the old file. */
@@ -360,11 +347,7 @@ export class Committer {
   }
 
   /** Whether the frame can take so many more bytes of control records and their data. If not, the log is postponed. */
-  #hasPlace(
-    group: CommitGroup,
-    log: Log,
-    [metaBytes, dataBytes]: readonly [number, number],
-  ): boolean {
+  #hasPlace(group: CommitGroup, log: Log, [metaBytes, dataBytes]: readonly [number, number]): boolean {
     const bytes = group.frame.bytesWith(metaBytes, dataBytes)
     if (this.#slots.fits(bytes, true)) return true
     this.#postpone(group, log, bytes)

@@ -84,8 +84,7 @@ test('what is cut and written anew while it is looked through is no damage', asy
     const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
     let reads = 0
     // The first two are the search's, and find the bad one.
-    world.disk.holds = (call) =>
-      isWrite(call) || (call.operation === 'read' && call.path === FILE && ++reads === 3)
+    world.disk.holds = (call) => isWrite(call) || (call.operation === 'read' && call.path === FILE && ++reads === 3)
     const seeking = log.seekTimestamp(1004, log.end.offset)
     await world.pass(100)
     assert.equal(world.disk.held, 2)

@@ -20,11 +20,7 @@ export interface PlaceToDamage {
  * A byte of a frame that counts, and that two others follow: so the first of these was written once it was synced, and is
  * synced itself. One of the checkpoint where there is no such frame. `pick`: uniform in [0, 1).
  */
-export function placeToDamage(
-  checkpoint: FileBytes,
-  journal: readonly FileBytes[],
-  pick: number,
-): PlaceToDamage {
+export function placeToDamage(checkpoint: FileBytes, journal: readonly FileBytes[], pick: number): PlaceToDamage {
   const { generation, nextLsn } = decodeCheckpoint(checkpoint.bytes).cursor
   const found: (PlaceToDamage & { readonly lsn: number })[] = []
   for (const { path, bytes } of journal) {

@@ -6,13 +6,7 @@ import { test } from 'node:test'
 import { crc32c } from '../base/crc32c.ts'
 import { asLeaderEpoch, asOffset, type Offset } from '../base/brand.ts'
 import { fillerBatch } from '../records/filler.ts'
-import {
-  ATTRIBUTES_AT,
-  CRC_AT,
-  putInt32,
-  stampBatch,
-  summarizeBatches,
-} from '../records/batch-header.ts'
+import { ATTRIBUTES_AT, CRC_AT, putInt32, stampBatch, summarizeBatches } from '../records/batch-header.ts'
 import { StoreError, type Damage, type StoredLog } from './store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from './testing/batches.ts'
 import { append, create, found, position, World } from './testing/world.ts'
@@ -38,8 +32,7 @@ async function flip(world: World, path: string, at: number): Promise<void> {
   await change(world, path, at, Uint8Array.of(byte[0]! ^ 16))
 }
 
-const isCorrupt = (error: unknown): boolean =>
-  error instanceof StoreError && error.code === 'corrupt'
+const isCorrupt = (error: unknown): boolean => error instanceof StoreError && error.code === 'corrupt'
 
 async function readOne(world: World, log: StoredLog, from: number): Promise<Offset> {
   const request = { from: asOffset(from), below: log.end.offset, maxBytes: 1 }
@@ -62,12 +55,7 @@ async function unreadable(world: World, log: StoredLog): Promise<number[]> {
 }
 
 /** As the replication layer would, from what the leader has. */
-async function repair(
-  world: World,
-  log: StoredLog,
-  leader: readonly Uint8Array[],
-  batchesAtOnce = 100,
-): Promise<void> {
+async function repair(world: World, log: StoredLog, leader: readonly Uint8Array[], batchesAtOnce = 100): Promise<void> {
   const summaries = leader.map((batch) => summarizeBatches(batch)[0]!)
   let next = log.damage?.from
   for (let calls = 0; log.damage !== undefined; calls++) {
@@ -185,10 +173,7 @@ for (const how of ['kill', 'cut'] as const) {
       let done = false
       const two = Buffer.concat(sent.slice(2, 4))
       void log.repair(two, summarizeBatches(two)).then(() => (done = true))
-      await world.simulation.run({
-        until: () => done || !world.host.alive,
-        untilMs: world.simulation.nowMs + 5000,
-      })
+      await world.simulation.run({ until: () => done || !world.host.alive, untilMs: world.simulation.nowMs + 5000 })
       world.host.onDiskStep = undefined
       if (world.host.alive) finished++
       world.host.powerCut('mix')
@@ -316,10 +301,7 @@ test('a leader that has no more of the damage than from its log start on is enou
 test('a repair refuses what is not the log, and what is not asked for', async () => {
   const world = new World()
   const { log, sent } = await damagedLog(world)
-  await assert.rejects(
-    world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))),
-    /nothing to repair/,
-  )
+  await assert.rejects(world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))), /nothing to repair/)
   await assert.rejects(readOne(world, log, 2), isCorrupt)
   const wrong = (batch: Uint8Array) => world.do(log.repair(batch, summarizeBatches(batch)))
   await assert.rejects(wrong(testBatch({ baseOffset: 2, epoch: 3 })), isCorrupt)
@@ -332,10 +314,7 @@ test('a repair refuses what is not the log, and what is not asked for', async ()
   // Another batch for the offsets is believed when its epoch and CRC are right: the leader compacts as well.
   const other = fillerBatch(asOffset(2), asOffset(3), asLeaderEpoch(1))
   assert.equal(await wrong(other), 4)
-  assert.deepEqual(
-    await world.read(log),
-    Buffer.concat([...sent.slice(0, 2), other, ...sent.slice(4)]),
-  )
+  assert.deepEqual(await world.read(log), Buffer.concat([...sent.slice(0, 2), other, ...sent.slice(4)]))
 })
 
 test('a change that overtakes a repair makes it begin anew', async () => {
@@ -416,11 +395,6 @@ test('a repair that brings back later records raises the timestamp of the segmen
   const world = new World()
   const { log, sent } = await damagedLog(world)
   assert.deepEqual(await unreadable(world, log), [2, 3])
-  await repair(
-    world,
-    log,
-    sent.with(2, testBatch({ baseOffset: 2, epoch: 1, timestampMs: 9000 })),
-    1,
-  )
+  await repair(world, log, sent.with(2, testBatch({ baseOffset: 2, epoch: 1, timestampMs: 9000 })), 1)
   assert.equal(await world.do(log.seekTimestamp(5000, log.end.offset)), 2)
 })

@@ -9,11 +9,7 @@ import { JournalSlots } from './journal-slots.ts'
 import type { DamagedLog } from './store.ts'
 
 /** The `known` logs, and those whose creation is in any readable frame; some of these may have been dropped since. */
-export async function logsInJournal(
-  disk: Disk,
-  journal: string,
-  known: readonly DamagedLog[],
-): Promise<DamagedLog[]> {
+export async function logsInJournal(disk: Disk, journal: string, known: readonly DamagedLog[]): Promise<DamagedLog[]> {
   const logs = [...known]
   /** By incarnation: the start of the highest epoch that names voters. */
   const latest = new Map<number, EpochStart>()
@@ -44,5 +40,4 @@ function startWithVoters(record: JournalRecord): EpochStart | undefined {
 }
 
 /** A log's folder ends with its incarnation. */
-const incarnationOf = ({ directory }: DamagedLog): number =>
-  Number(directory.slice(directory.lastIndexOf('.') + 1))
+const incarnationOf = ({ directory }: DamagedLog): number => Number(directory.slice(directory.lastIndexOf('.') + 1))

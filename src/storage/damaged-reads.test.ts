@@ -25,8 +25,7 @@ for (const [field, byteAt] of FIELDS) {
     test(`a wrong ${field} is damage: bit ${bit} of batch ${flipped}`, async () => {
       const simulation = new Simulation(3)
       const env = simulation.host('node').boot()
-      const settle = <T>(promise: Promise<T>): Promise<T> =>
-        simulation.settle(promise, { withinMs: 60_000 })
+      const settle = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })
       const options = { ...SMALL_STORE, directory: '/data', tailCacheBytes: 1 }
       const store = await settle(openStore(env, options))
       const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG })
@@ -48,9 +47,7 @@ for (const [field, byteAt] of FIELDS) {
         await settle(store.flush())
       }
       const directory = (await settle(env.disk.list('/data/logs')))[0]?.name
-      const file = await settle(
-        env.disk.open(`/data/logs/${directory}/00000000000000000000.log`, 'write'),
-      )
+      const file = await settle(env.disk.open(`/data/logs/${directory}/00000000000000000000.log`, 'write'))
       const at = starts[flipped]! + byteAt
       const byte = new Uint8Array(1)
       await settle(file.read(byte, at))
@@ -62,10 +59,7 @@ for (const [field, byteAt] of FIELDS) {
             ;({ next } = await log.read({ from: next, below: log.end.offset, maxBytes: 1 }))
           }
         }
-        await assert.rejects(
-          settle(read()),
-          (error) => error instanceof StoreError && error.code === 'corrupt',
-        )
+        await assert.rejects(settle(read()), (error) => error instanceof StoreError && error.code === 'corrupt')
       }
       await settle(store.close())
     })

@@ -42,9 +42,7 @@ for (const how of ['drop', 'log-start'] as const) {
     const path = '/data/logs/a.1/00000000000000000000.log'
     // The reader makes the index, and goes on to read what it wants.
     disk.holds = (call) => call.path === path && ['read', 'unlink'].includes(call.operation)
-    const reading = Promise.resolve(
-      log.read({ from: asOffset(0), below: asOffset(1), maxBytes: 1 }),
-    )
+    const reading = Promise.resolve(log.read({ from: asOffset(0), below: asOffset(1), maxBytes: 1 }))
     reading.catch(() => {})
     await world.pass(100)
     assert.equal(disk.held, 1)
@@ -58,8 +56,7 @@ for (const how of ['drop', 'log-start'] as const) {
     disk.release()
     await world.pass(1000)
     const count = (operation: string): number =>
-      disk.calls.filter((call) => call.path === path && call.operation === operation && call.ended)
-        .length
+      disk.calls.filter((call) => call.path === path && call.operation === operation && call.ended).length
     assert.equal(count('unlink'), 1)
     assert.equal(count('close'), count('open'))
   })

@@ -39,8 +39,7 @@ export function* dumpSegment(bytes: Uint8Array): Generator<string> {
   let at = 0
   while (at + BATCH_HEADER_BYTES <= bytes.length) {
     const size = batchBytesAt(bytes, at)
-    if (magicAt(bytes, at) !== MAGIC_V2 || size < BATCH_HEADER_BYTES || at + size > bytes.length)
-      break
+    if (magicAt(bytes, at) !== MAGIC_V2 || size < BATCH_HEADER_BYTES || at + size > bytes.length) break
     const valid = crc32c(bytes.subarray(at + ATTRIBUTES_AT, at + size)) === crcAt(bytes, at)
     yield [
       `position ${at}`,
@@ -121,8 +120,7 @@ export function* dumpJournalFile(bytes: Uint8Array): Generator<string> {
       continue
     }
     const { head: frame } = found
-    const same =
-      frame.generation.number === generation.number && frame.generation.salt === generation.salt
+    const same = frame.generation.number === generation.number && frame.generation.salt === generation.salt
     const stale: boolean = !same || (expected !== undefined && frame.lsn !== expected)
     const size = `records ${frame.records}  data bytes ${frame.dataBytes}`
     yield `position ${at}  LSN ${frame.lsn}  ${size}${stale ? '  STALE' : ''}`
@@ -139,8 +137,7 @@ export function* dumpCheckpoint(bytes: Uint8Array): Generator<string> {
   const next = `next LSN ${nextLsn}  in file ${sequence} from ${position}`
   yield `generation ${generation.number}  ${next}  next incarnation ${state.nextIncarnation}`
   for (const log of state.logs.values()) yield* dumpLog(log)
-  for (const [id, tombstone] of state.tombstones)
-    yield `tombstone ${id}  ${hardStateText(tombstone)}`
+  for (const [id, tombstone] of state.tombstones) yield `tombstone ${id}  ${hardStateText(tombstone)}`
 }
 
 function* dumpLog(log: LogState): Generator<string> {
@@ -211,8 +208,7 @@ function hardStateText({ term, votedFor, suspect, floor }: StoredHardState): str
   return `term ${term}  vote ${votedFor ?? 'none'}${floorText}${suspect ? '  SUSPECT' : ''}`
 }
 
-const votersText = ({ voters }: EpochStart): string =>
-  voters === undefined ? '' : ` (voters ${voters.toString()})`
+const votersText = ({ voters }: EpochStart): string => (voters === undefined ? '' : ` (voters ${voters.toString()})`)
 
 const epochsText = (epochs: readonly EpochStart[]): string =>
   epochs.map((entry) => `${entry.epoch}@${entry.start}${votersText(entry)}`).join(' ')

@@ -24,11 +24,7 @@ interface Scenario {
 }
 
 const LOG_FILE = '00000000000000000000'
-const whole = (name: string): string[] => [
-  `sync /data/${name}.tmp`,
-  `rename /data/${name}`,
-  'syncDirectory /data',
-]
+const whole = (name: string): string[] => [`sync /data/${name}.tmp`, `rename /data/${name}`, 'syncDirectory /data']
 const CHECKPOINT = whole('checkpoint')
 const INDEX_TRIM = [
   `truncate /data/logs/a.1/${LOG_FILE}.index`,
@@ -124,11 +120,7 @@ const SCENARIOS: readonly Scenario[] = [
       await world.do(writer.ensureDirectory('/logs/a'))
       return () => writer.write('/logs/a', planParts(undefined, [piece()], SMALL_LOG))
     },
-    steps: [
-      `truncate /logs/a/${LOG_FILE}.log`,
-      `sync /logs/a/${LOG_FILE}.log`,
-      'syncDirectory /logs/a',
-    ],
+    steps: [`truncate /logs/a/${LOG_FILE}.log`, `sync /logs/a/${LOG_FILE}.log`, 'syncDirectory /logs/a'],
   },
   {
     name: 'what a write left on a full disk, when it is taken back',
@@ -319,11 +311,7 @@ const SCENARIOS: readonly Scenario[] = [
 
 function piece(): Piece {
   const data = testBatch({ baseOffset: 0, epoch: 1, payloadBytes: 3000 })
-  return newPiece(
-    { base: asOffset(0), end: asOffset(1), bytes: data.length, maxTimestampMs: 1000 },
-    data,
-    0,
-  )
+  return newPiece({ base: asOffset(0), end: asOffset(1), bytes: data.length, maxTimestampMs: 1000 }, data, 0)
 }
 
 /** The only segment file of a store that was closed. */
@@ -381,8 +369,7 @@ test('a journal file whose name a killed process did not make durable may be use
   const world = new World()
   // The first is that of the start itself: it must come through for files to be made.
   let times = 0
-  world.disk.holds = ({ operation, path }) =>
-    operation === 'syncDirectory' && path === '/data/journal' && times++ > 0
+  world.disk.holds = ({ operation, path }) => operation === 'syncDirectory' && path === '/data/journal' && times++ > 0
   void world.opening()
   await world.pass(1000)
   assert.equal(world.disk.held, 1)

@@ -47,11 +47,7 @@ export class FileCache {
     for (const path of [...this.#entries.keys()]) await this.forget(path)
   }
 
-  async #with<T>(
-    path: string,
-    open: () => Promise<DiskFile>,
-    body: (file: DiskFile) => Promise<T>,
-  ): Promise<T> {
+  async #with<T>(path: string, open: () => Promise<DiskFile>, body: (file: DiskFile) => Promise<T>): Promise<T> {
     let entry = this.#entries.get(path)
     if (entry === undefined) {
       entry = { file: open(), users: 0, forgotten: false }

@@ -36,8 +36,5 @@ test('a batch of another epoch than the log has there is damaged, where that is 
   const segment = { base: asOffset(0), end: asOffset(3), bytes }
   const found = await world.do(findDamage(file, { ...segment, epochAt: () => asLeaderEpoch(1) }))
   assert.deepEqual([found?.from, found?.to], [1, 2])
-  assert.equal(
-    await world.do(findDamage(file, { ...segment, epochAt: () => undefined })),
-    undefined,
-  )
+  assert.equal(await world.do(findDamage(file, { ...segment, epochAt: () => undefined })), undefined)
 })

@@ -47,20 +47,13 @@ export async function findDamage(
   segment: SuspectSegment,
 ): Promise<SegmentDamage | undefined> {
   const { base, end, bytes } = segment
-  if (file === undefined)
-    return { segment: base, from: base, to: end, position: 0, endPosition: bytes }
+  if (file === undefined) return { segment: base, from: base, to: end, position: 0, endPosition: bytes }
   const scan = new DamageScan(file, segment)
   const good = await scan.follow(0, base)
   if (scan.isEnd(good)) return undefined
   const { position, offset: from } = good
   const again = await scan.findEndOfDamage(position, from)
-  return {
-    segment: base,
-    from,
-    to: again?.offset ?? end,
-    position,
-    endPosition: again?.position ?? bytes,
-  }
+  return { segment: base, from, to: again?.offset ?? end, position, endPosition: again?.position ?? bytes }
 }
 
 interface Place {
@@ -155,9 +148,7 @@ class DamageScan {
     const at = position - this.#windowAt
     if (at < 0 || at + bytes > this.#window.length) await this.#load(position, bytes)
     const from = position - this.#windowAt
-    return from + bytes <= this.#window.length
-      ? this.#window.subarray(from, from + bytes)
-      : undefined
+    return from + bytes <= this.#window.length ? this.#window.subarray(from, from + bytes) : undefined
   }
 
   /** Up to a window of bytes from there on, `bytes` at least if they are there. */

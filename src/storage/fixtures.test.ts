@@ -11,13 +11,7 @@ import { Level } from '../base/format-level.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { fillerBatch } from '../records/filler.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
-import {
-  dumpCheckpoint,
-  dumpJournalFile,
-  dumpOffsetIndex,
-  dumpSegment,
-  dumpTimeIndex,
-} from './dump.ts'
+import { dumpCheckpoint, dumpJournalFile, dumpOffsetIndex, dumpSegment, dumpTimeIndex } from './dump.ts'
 import { STORAGE_VERSION } from './identity.ts'
 import { openStore } from './open-store.ts'
 import type { StoreOptions } from './options.ts'
@@ -45,14 +39,7 @@ const BATCHES = [
 ] as const
 
 function batchAt([baseOffset, epoch, payloadBytes]: (typeof BATCHES)[number]): Uint8Array {
-  return testBatch({
-    baseOffset,
-    epoch,
-    count: 2,
-    payloadBytes,
-    timestampMs: 1_000_000 + baseOffset,
-    seed: baseOffset,
-  })
+  return testBatch({ baseOffset, epoch, count: 2, payloadBytes, timestampMs: 1_000_000 + baseOffset, seed: baseOffset })
 }
 
 async function write(store: Store): Promise<void> {
@@ -85,10 +72,7 @@ async function write(store: Store): Promise<void> {
   store.create(asLogId('empty'), { directory: 'empty-0', config: CONFIG })
   await writeInstalled(store)
   await writeCompacted(store)
-  await log.snapshots.save(
-    { epoch: asLeaderEpoch(3), offset: asOffset(10) },
-    Buffer.from('a snapshot'),
-  )
+  await log.snapshots.save({ epoch: asLeaderEpoch(3), offset: asOffset(10) }, Buffer.from('a snapshot'))
   await store.flush()
 }
 
@@ -255,8 +239,7 @@ test('every file of a data directory can be dumped', () => {
   const files = readdirSync(join(root, 'logs', folder!))
   for (const name of files) {
     const path = join('logs', folder!, name)
-    if (name.endsWith('.log'))
-      assert.match(lines(path, dumpSegment), /offsets \d+\.\.\d+ .* crc 0x[0-9a-f]{8} ok/)
+    if (name.endsWith('.log')) assert.match(lines(path, dumpSegment), /offsets \d+\.\.\d+ .* crc 0x[0-9a-f]{8} ok/)
     if (name.endsWith('.index')) lines(path, (bytes) => dumpOffsetIndex(bytes, 0))
     if (name.endsWith('.timeindex')) lines(path, (bytes) => dumpTimeIndex(bytes, 0))
   }

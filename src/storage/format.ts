@@ -13,11 +13,7 @@ import type { StoreEnv } from './options.ts'
 import { StoreError } from './store.ts'
 
 /** Whose directory it is, durable. A new one is of the first level that this build knows, until it hears of a later one. */
-export async function openDirectory(
-  env: StoreEnv,
-  directory: string,
-  known: LevelRange,
-): Promise<Identity> {
+export async function openDirectory(env: StoreEnv, directory: string, known: LevelRange): Promise<Identity> {
   const existing = await readIdentity(env.disk, directory, known)
   if (existing !== undefined) return existing
   await refuseData(env.disk, directory)
@@ -28,13 +24,7 @@ export async function openDirectory(
 export async function formatEmpty(disk: Disk, directory: string): Promise<void> {
   await disk.makeDirectory(`${directory}/journal`)
   await disk.makeDirectory(`${directory}/logs`)
-  const cursor = {
-    generation: { number: 0, salt: 0 },
-    nextLsn: 1,
-    previousCrc: 0,
-    sequence: 0,
-    position: 0,
-  }
+  const cursor = { generation: { number: 0, salt: 0 }, nextLsn: 1, previousCrc: 0, sequence: 0, position: 0 }
   const empty = encodeCheckpoint({ cursor, state: new NodeState() })
   // Its directory sync makes the two folders durable as well.
   await writeCheckpoint(disk, directory, empty, async () => {})

@@ -68,12 +68,7 @@ test('a checkpoint of version 1', () => {
     { epoch: 6, start: 8 },
   ])
   assert.deepEqual(
-    log.segments.map(({ baseOffset, endOffset, bytes, indexed }) => [
-      baseOffset,
-      endOffset,
-      bytes,
-      indexed,
-    ]),
+    log.segments.map(({ baseOffset, endOffset, bytes, indexed }) => [baseOffset, endOffset, bytes, indexed]),
     [
       [4, 8, 400, true],
       [8, 10, 200, false],

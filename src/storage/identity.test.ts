@@ -16,9 +16,7 @@ class Machine {
 
   open(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
     if (this.host.alive) this.host.kill()
-    return this.do(
-      openStore(this.host.boot(), { ...SMALL_STORE, directory: '/node/store', ...options }),
-    )
+    return this.do(openStore(this.host.boot(), { ...SMALL_STORE, directory: '/node/store', ...options }))
   }
 
   do<T>(promise: Promise<T>): Promise<T> {
@@ -29,14 +27,8 @@ class Machine {
 test('an identity file of a newer version, or a damaged one, is refused', async () => {
   for (const [text, message] of [
     ['{"format":"chronik-data","version":4,"directoryId":"x"}', /newer/],
-    [
-      '{"format":"chronik-data","version":3,"level":2,"directoryId":"x","crc":1}',
-      /not a valid identity/,
-    ],
-    [
-      '{"format":"chronik-data","version":1,"directoryId":"x","crc":1}',
-      /not a valid identity file/,
-    ],
+    ['{"format":"chronik-data","version":3,"level":2,"directoryId":"x","crc":1}', /not a valid identity/],
+    ['{"format":"chronik-data","version":1,"directoryId":"x","crc":1}', /not a valid identity file/],
     ['{"format":"chronik-data","directoryId":"x"}', /not a valid identity file/],
     ['', /not a valid identity file/],
   ] as const) {
@@ -65,10 +57,7 @@ test('a directory says its level: builds that know it go on, earlier and later o
       return error instanceof StoreError && error.code === 'corrupt' && message.test(error.message)
     })
   }
-  await refused(
-    { min: 1, max: 1 },
-    /is at feature level 2, .* supports only level 1: start the node with/,
-  )
+  await refused({ min: 1, max: 1 }, /is at feature level 2, .* supports only level 1: start the node with/)
   await refused({ min: 3, max: 5 }, /supports levels 3 to 5: .*chronik cluster upgrade/)
   assert.equal((await machine.open({ levels: { min: 2, max: 3 } })).level, 2)
 })

@@ -21,11 +21,7 @@ export interface Identity {
 }
 
 /** Undefined when the directory was not formatted. Fails with StoreError where this build can't work with what is there. */
-export async function readIdentity(
-  disk: Disk,
-  directory: string,
-  known: LevelRange,
-): Promise<Identity | undefined> {
+export async function readIdentity(disk: Disk, directory: string, known: LevelRange): Promise<Identity | undefined> {
   const path = `${directory}/${IDENTITY_FILE}`
   const bytes = await readFileIfThere(disk, path)
   if (bytes === undefined) return undefined
@@ -43,11 +39,7 @@ export async function readIdentity(
 }
 
 /** At the first level it is what builds without levels write and read; they refuse every later one. */
-export async function writeIdentity(
-  disk: Disk,
-  directory: string,
-  { directoryId, level }: Identity,
-): Promise<void> {
+export async function writeIdentity(disk: Disk, directory: string, { directoryId, level }: Identity): Promise<void> {
   const version = level === Level.FIRST ? VERSION_OF_FIRST_LEVEL : STORAGE_VERSION
   const crc = crcOf(version, directoryId, level)
   const said = level === Level.FIRST ? {} : { level }

@@ -15,9 +15,7 @@ test('readers that need the same index at once do not push out all others for ev
   await world.do(disk.makeDirectory('/a'))
   const indexes = new IndexStore(disk, new FileCache(disk, 8), log, STORE_DEFAULTS)
   const segment = async (base: number, batches: number) => {
-    const parts = Array.from({ length: batches }, (_, i) =>
-      testBatch({ baseOffset: base + i, epoch: 1 }),
-    )
+    const parts = Array.from({ length: batches }, (_, i) => testBatch({ baseOffset: base + i, epoch: 1 }))
     const name = String(base).padStart(20, '0')
     const file = await world.do(disk.open(`/a/${name}.log`, 'create'))
     await world.do(file.write(parts, 0))

@@ -140,12 +140,7 @@ export class IndexFiles {
 }
 
 /** Must complete before the segment file is cut to `bytes`. Until then, the longer file makes recovery repeat it. */
-export async function trimOffsetIndex(
-  disk: Disk,
-  directory: string,
-  base: Offset,
-  bytes: number,
-): Promise<void> {
+export async function trimOffsetIndex(disk: Disk, directory: string, base: Offset, bytes: number): Promise<void> {
   const path = segmentFile(directory, base, 'index')
   try {
     await trimFile(disk, path, bytes)

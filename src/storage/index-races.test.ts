@@ -11,8 +11,7 @@ const FILE = '/data/logs/a.1/00000000000000000000'
 const LARGE_LOG = { ...SMALL_LOG, segmentBytes: 1 << 30, segmentMs: Number.MAX_SAFE_INTEGER }
 const BATCH_BYTES = 1061
 
-const isSegmentRead = ({ operation, path }: DiskCall) =>
-  operation === 'read' && path.endsWith('.log')
+const isSegmentRead = ({ operation, path }: DiskCall) => operation === 'read' && path.endsWith('.log')
 const read = async (log: StoredLog, offset: number) =>
   log.read({ from: asOffset(offset), below: asOffset(offset + 1), maxBytes: 1 })
 const savedEntries = async (world: World) => ((await world.bytesOf(`${FILE}.index`)) ?? 0) / 8

@@ -28,10 +28,7 @@ async function appendMany(world: World, log: StoredLog): Promise<Uint8Array[]> {
 
 async function crashed(level?: number) {
   const world = new World()
-  const log = create(await world.openAtLevel({}, level), 'a', {
-    ...SMALL_LOG,
-    segmentBytes: 1 << 30,
-  })
+  const log = create(await world.openAtLevel({}, level), 'a', { ...SMALL_LOG, segmentBytes: 1 << 30 })
   const batches = await appendMany(world, log)
   world.host.kill()
   return { world, batches }

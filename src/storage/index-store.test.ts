@@ -76,11 +76,9 @@ test('what a cut takes away while it is written is not left in the files', async
   assert.equal(world.disk.held, 1)
   const cutting = indexes.cut('/a', whole.base, 2 * size)
   // What comes in its place has other offsets, and later timestamps.
-  const others = batches.slice(2, 5).map((batch, i) => ({
-    ...batch,
-    lastOffset: asOffset(batch.lastOffset + 10 * (i + 1)),
-    maxTimestampMs: 5000 + i,
-  }))
+  const others = batches
+    .slice(2, 5)
+    .map((batch, i) => ({ ...batch, lastOffset: asOffset(batch.lastOffset + 10 * (i + 1)), maxTimestampMs: 5000 + i }))
   world.disk.release()
   await world.do(sealing)
   await world.do(cutting)

@@ -73,8 +73,7 @@ export class IndexStore {
     const cached = position === 0 ? this.#add(segment) : this.#cache.get(path)
     if (cached !== undefined) cached.writtenTo = segment.bytes
     if (cached?.index.coveredTo !== position) {
-      const isDue =
-        Math.floor(position / indexSaveBytes) < Math.floor(segment.bytes / indexSaveBytes)
+      const isDue = Math.floor(position / indexSaveBytes) < Math.floor(segment.bytes / indexSaveBytes)
       if (isDue && cached?.isStuck !== true) this.#lagging.add(path)
       return this.#catchingUp === undefined && !this.#isStopping && this.#lagging.delete(path)
     }
@@ -251,8 +250,7 @@ export class IndexStore {
     cached.counted = cached.index.entries
     for (const oldest of this.#cache.values()) {
       if (this.#entries <= this.#limits.indexEntriesMax) return
-      if (oldest !== cached && oldest !== this.#catchingUp && !oldest.isWriteOnly)
-        this.#evict(oldest)
+      if (oldest !== cached && oldest !== this.#catchingUp && !oldest.isWriteOnly) this.#evict(oldest)
     }
   }
 
@@ -261,13 +259,7 @@ export class IndexStore {
     this.#drop(path)
     if (index.coveredTo !== writtenTo) return
     // A reader may still use the complete index.
-    this.#cache.set(path, {
-      path,
-      directory,
-      isWriteOnly: true,
-      index: index.unsaved(),
-      counted: 0,
-    })
+    this.#cache.set(path, { path, directory, isWriteOnly: true, index: index.unsaved(), counted: 0 })
   }
 
   #drop(path: string): void {
@@ -279,5 +271,4 @@ export class IndexStore {
 const pathOf = ({ directory, base }: Pick<IndexedSegment, 'directory' | 'base'>): string =>
   segmentFile(directory, base, 'log')
 
-const emptyIndex = ({ base, intervalBytes }: IndexedSegment): SegmentIndex =>
-  new SegmentIndex(base, intervalBytes)
+const emptyIndex = ({ base, intervalBytes }: IndexedSegment): SegmentIndex => new SegmentIndex(base, intervalBytes)

@@ -45,10 +45,7 @@ test('tails are loaded and verified in few reads, whatever their order', async (
     assert.equal(Buffer.compare(dataOf(piece), content.subarray(position, position + bytes)), 0)
   }
   assert.equal(reads.length, 3)
-  await assert.rejects(
-    load([at(8, 900, 200)]),
-    /200 bytes of a at 900 of journal file 8 are damaged/,
-  )
+  await assert.rejects(load([at(8, 900, 200)]), /200 bytes of a at 900 of journal file 8 are damaged/)
   await assert.rejects(load([{ ...behind, blobCrc: 1 }]), /are damaged/)
   await assert.rejects(load([at(9, 0, 10)]), /holds offset 0 of a is missing/)
 })

@@ -18,33 +18,22 @@ interface JournalFile {
 type Tail = Pick<LogState, 'id' | 'tail'>
 
 /** Gives every piece its bytes. Throws FormatError if any are missing or fail their CRC. */
-export async function loadTails(
-  logs: readonly Tail[],
-  files: readonly JournalFile[],
-): Promise<void> {
-  const wanted = new Map<
-    number,
-    { readonly file: JournalFile['file']; readonly reads: Piece[][] }
-  >()
-  for (const { file, head } of files)
-    if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
+export async function loadTails(logs: readonly Tail[], files: readonly JournalFile[]): Promise<void> {
+  const wanted = new Map<number, { readonly file: JournalFile['file']; readonly reads: Piece[][] }>()
+  for (const { file, head } of files) if (head !== undefined) wanted.set(head.sequence, { file, reads: [] })
   for (const { id, tail } of logs) {
     allocate(tail)
     for (const piece of tail) {
       const reads = wanted.get(piece.sequence)?.reads
       if (reads === undefined) {
-        throw new FormatError(
-          `the journal file that holds offset ${piece.base} of ${id} is missing`,
-        )
+        throw new FormatError(`the journal file that holds offset ${piece.base} of ${id} is missing`)
       }
       const read = (reads[Math.floor(piece.position / READ_BYTES_MAX)] ??= [])
       read.push(piece)
     }
   }
   // The files are read side by side: after a power cut, every read waits for the disk.
-  const loading = [...wanted.values()].map(({ file, reads }) =>
-    loadFile(file, Object.values(reads)),
-  )
+  const loading = [...wanted.values()].map(({ file, reads }) => loadFile(file, Object.values(reads)))
   const damaged = (await Promise.all(loading)).find((piece) => piece !== undefined)
   if (damaged === undefined) return
   const { id } = logs.find(({ tail }) => tail.includes(damaged))!
@@ -66,10 +55,7 @@ function allocate(tail: readonly Piece[]): void {
 }
 
 /** Returns the first damaged piece, if there is one. */
-async function loadFile(
-  file: JournalFile['file'],
-  reads: readonly (readonly Piece[])[],
-): Promise<Piece | undefined> {
+async function loadFile(file: JournalFile['file'], reads: readonly (readonly Piece[])[]): Promise<Piece | undefined> {
   let buffer = new Uint8Array(0)
   for (const pieces of reads) {
     let from = Infinity

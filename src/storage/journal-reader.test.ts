@@ -26,12 +26,7 @@ interface Written {
 }
 
 /** A frame with one append of `data`. */
-function frame(
-  lsn: number,
-  previousCrc: number,
-  data: Uint8Array,
-  generation = GENERATION,
-): Written {
+function frame(lsn: number, previousCrc: number, data: Uint8Array, generation = GENERATION): Written {
   const meta = new ByteWriter()
   encodeRecord(meta, {
     type: 'append',
@@ -42,10 +37,7 @@ function frame(
     bytes: data.length,
     crc: crc32c(data),
   })
-  const head = encodeFrameHead(
-    { dataBytes: data.length, records: 1, generation, lsn, previousCrc },
-    meta.view(),
-  )
+  const head = encodeFrameHead({ dataBytes: data.length, records: 1, generation, lsn, previousCrc }, meta.view())
   const bytes = new Uint8Array(frameBytes(meta.length, data.length))
   bytes.set(head.bytes)
   bytes.set(meta.view(), FRAME_HEAD_BYTES)
@@ -59,9 +51,7 @@ function journal(files: readonly (readonly number[])[], firstLsn = 1): Uint8Arra
   let crc = 0
   return files.map((sizes, i) => {
     const file = new Uint8Array(4096)
-    file.set(
-      encodeSlotHead({ generation: GENERATION, sequence: i + 1, capacity: 4096, firstLsn: lsn }),
-    )
+    file.set(encodeSlotHead({ generation: GENERATION, sequence: i + 1, capacity: 4096, firstLsn: lsn }))
     let at = SLOT_HEAD_BYTES
     for (const size of sizes) {
       const written = frame(lsn++, crc, new Uint8Array(size).fill(lsn))
@@ -86,25 +76,10 @@ function slotsOf(files: readonly Uint8Array[]): ReadableSlot[] {
   return slots
 }
 
-async function replay(
-  files: readonly Uint8Array[],
-  firstLsn = 1,
-  windowBytes = 300,
-): Promise<number[]> {
+async function replay(files: readonly Uint8Array[], firstLsn = 1, windowBytes = 300): Promise<number[]> {
   const frames: ReadFrame[] = []
-  const cursor = {
-    generation: GENERATION,
-    nextLsn: firstLsn,
-    previousCrc: 0,
-    sequence: 0,
-    position: SLOT_HEAD_BYTES,
-  }
-  const { nextLsn } = await replayJournal(
-    slotsOf(files),
-    cursor,
-    (each) => frames.push(each),
-    windowBytes,
-  )
+  const cursor = { generation: GENERATION, nextLsn: firstLsn, previousCrc: 0, sequence: 0, position: SLOT_HEAD_BYTES }
+  const { nextLsn } = await replayJournal(slotsOf(files), cursor, (each) => frames.push(each), windowBytes)
   assert.equal(nextLsn, firstLsn + frames.length)
   return frames.map((each) => each.lsn)
 }
@@ -198,13 +173,7 @@ test('each file from the cursor on is read once, those before it not at all', as
   slots.splice(3, 1)
   const [first, second] = [frame(1, 0, new Uint8Array(100).fill(2)), files[1]]
   assert.ok(second !== undefined)
-  const cursor = {
-    generation: GENERATION,
-    nextLsn: 2,
-    previousCrc: first.crc,
-    sequence: 2,
-    position: SLOT_HEAD_BYTES,
-  }
+  const cursor = { generation: GENERATION, nextLsn: 2, previousCrc: first.crc, sequence: 2, position: SLOT_HEAD_BYTES }
   await assert.rejects(
     replayJournal(slots, cursor, () => {}, 4096),
     /follows a missing or corrupt frame/,
@@ -216,10 +185,7 @@ test('a newer journal version is refused with both numbers', () => {
   const head = encodeSlotHead({ generation: GENERATION, sequence: 1, capacity: 1, firstLsn: 1 })
   const newer = new Uint8Array(head)
   newer[5] = 9
-  new DataView(newer.buffer).setUint32(
-    SLOT_HEAD_BYTES - 4,
-    crc32c(newer.subarray(0, SLOT_HEAD_BYTES - 4)),
-  )
+  new DataView(newer.buffer).setUint32(SLOT_HEAD_BYTES - 4, crc32c(newer.subarray(0, SLOT_HEAD_BYTES - 4)))
   assert.throws(() => decodeSlotHead(newer), /version 9 is newer than 2/)
 })
 
@@ -252,13 +218,7 @@ test('epochs and offsets stay themselves through a frame', async () => {
   file.set(head.bytes, SLOT_HEAD_BYTES)
   file.set(meta.view(), SLOT_HEAD_BYTES + FRAME_HEAD_BYTES)
   const seen: unknown[] = []
-  const cursor = {
-    generation: GENERATION,
-    nextLsn: 1,
-    previousCrc: 0,
-    sequence: 1,
-    position: SLOT_HEAD_BYTES,
-  }
+  const cursor = { generation: GENERATION, nextLsn: 1, previousCrc: 0, sequence: 1, position: SLOT_HEAD_BYTES }
   await replayJournal(slotsOf([file]), cursor, (each) => seen.push(...each.records), 4096)
   assert.deepEqual(seen, [{ record, place: undefined }])
 })

@@ -68,10 +68,7 @@ export function readFrameAt(
     position += record.bytes
   }
   const nextPosition = origin + at + frameBytes(head.metaBytes, head.dataBytes)
-  return {
-    head,
-    frame: { lsn: head.lsn, crc: head.crc, sequence, position: origin + at, nextPosition, records },
-  }
+  return { head, frame: { lsn: head.lsn, crc: head.crc, sequence, position: origin + at, nextPosition, records } }
 }
 
 /** Calls `onFrame` with every whole frame from the cursor on. Throws FormatError when the journal is damaged. */
@@ -126,11 +123,7 @@ interface Expected {
 }
 
 /** The bytes from `position` on, as far as the frame head there claims, if there is one. */
-async function frameBytesAt(
-  window: FileWindow,
-  slot: ReadableSlot,
-  position: number,
-): Promise<Uint8Array | undefined> {
+async function frameBytesAt(window: FileWindow, slot: ReadableSlot, position: number): Promise<Uint8Array | undefined> {
   const head = decodeFrameHead(await window.at(slot, position, FRAME_HEAD_BYTES), 0)
   return head && (await window.at(slot, position, frameBytes(head.metaBytes, head.dataBytes)))
 }

@@ -3,12 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import { ByteReader, ByteWriter, FormatError } from './byte-io.ts'
-import {
-  decodeRecord,
-  encodeRecord,
-  RECORD_BYTES_MAX,
-  type JournalRecord,
-} from './journal-record.ts'
+import { decodeRecord, encodeRecord, RECORD_BYTES_MAX, type JournalRecord } from './journal-record.ts'
 
 const int = fc.maxSafeNat()
 const u32 = fc.nat(0xffff_ffff)
@@ -59,13 +54,7 @@ const record: fc.Arbitrary<JournalRecord> = fc.oneof(
     maxTimestampMs: time,
     firstTimestampMs: time,
   }),
-  fc.record({
-    type: fc.constant('truncate' as const),
-    incarnation: int,
-    epoch,
-    offset,
-    keptBytes: int,
-  }),
+  fc.record({ type: fc.constant('truncate' as const), incarnation: int, epoch, offset, keptBytes: int }),
   fc.record(
     {
       type: fc.constant('install' as const),
@@ -88,11 +77,7 @@ const record: fc.Arbitrary<JournalRecord> = fc.oneof(
     maxTimestampMs: time,
     tombstonesRemovedBelow: offset,
   }),
-  fc.record({
-    type: fc.constantFrom('log-start' as const, 'release' as const),
-    incarnation: int,
-    offset,
-  }),
+  fc.record({ type: fc.constantFrom('log-start' as const, 'release' as const), incarnation: int, offset }),
 )
 
 /** Fast-check makes records without a prototype. */
@@ -137,8 +122,7 @@ test('a record that ends early or has no known type is a format error', () => {
 const ABOVE_THE_LOG_START = [
   ['0e00000000000000070000000000000009', { type: 'release', incarnation: 7, offset: asOffset(9) }],
   [
-    '0f00000000000000070000000000000004000000000000000900000000000000020000000100000006' +
-      '0000000000000003',
+    '0f00000000000000070000000000000004000000000000000900000000000000020000000100000006' + '0000000000000003',
     {
       type: 'install',
       incarnation: 7,

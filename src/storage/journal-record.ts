@@ -175,8 +175,7 @@ const OLD_HARD_STATE = 3
 export const RECORD_BYTES_MAX = 128
 
 function typeOf(record: JournalRecord): number {
-  if (record.type === 'hard-state' && record.hardState.floor !== undefined)
-    return HARD_STATE_WITH_FLOOR
+  if (record.type === 'hard-state' && record.hardState.floor !== undefined) return HARD_STATE_WITH_FLOOR
   if (record.type === 'epoch-start' && record.voters !== undefined) return EPOCH_START_WITH_VOTERS
   if (record.type === 'install' && hasVoters(record.epochs)) return INSTALL_WITH_VOTERS
   if (record.type === 'install' && record.begin !== undefined) return INSTALL_ABOVE
@@ -329,11 +328,7 @@ function decodeInstall(input: ByteReader, type: number, incarnation: number): In
   }
 }
 
-function decodeBytes(
-  input: ByteReader,
-  type: BytesRecord['type'],
-  incarnation: number,
-): BytesRecord {
+function decodeBytes(input: ByteReader, type: BytesRecord['type'], incarnation: number): BytesRecord {
   return {
     type,
     incarnation,

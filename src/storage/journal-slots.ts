@@ -41,11 +41,7 @@ export class JournalSlots {
   #filledBytes = 0
   #growing: Promise<void> | undefined
 
-  constructor(
-    disk: Disk,
-    directory: string,
-    sizes: { fileBytes: number; firstFileBytes: number; bytesMax: number },
-  ) {
+  constructor(disk: Disk, directory: string, sizes: { fileBytes: number; firstFileBytes: number; bytesMax: number }) {
     this.#disk = disk
     this.#directory = directory
     this.#fileBytes = sizes.fileBytes
@@ -125,9 +121,7 @@ export class JournalSlots {
     if (this.#spare.length === 0) return 0
     const active = this.#active
     let room = active === undefined ? 0 : active.capacity - active.position
-    const byRoom = this.#spare
-      .map((slot) => slot.capacity - SLOT_HEAD_BYTES)
-      .toSorted((a, b) => a - b)
+    const byRoom = this.#spare.map((slot) => slot.capacity - SLOT_HEAD_BYTES).toSorted((a, b) => a - b)
     for (const bytes of byRoom.slice(0, -1)) room += bytes
     return room
   }
@@ -155,8 +149,7 @@ export class JournalSlots {
     const odd: Slot[] = []
     for (const slot of freed) {
       const usual = this.#spare.filter((spare) => spare.capacity >= this.#fileBytes).length
-      const surplus =
-        slot.capacity !== this.#fileBytes || this.bytes + slot.capacity > this.#bytesMax
+      const surplus = slot.capacity !== this.#fileBytes || this.bytes + slot.capacity > this.#bytesMax
       if (surplus && usual >= 2) odd.push(slot)
       else this.#spare.push({ name: slot.name, file: slot.file, capacity: slot.capacity })
     }

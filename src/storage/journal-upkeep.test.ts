@@ -23,12 +23,7 @@ const QUIET: Partial<OpenStoreOptions> = {
 }
 
 /** Fills the journal with what no tail needs, until `done`. */
-async function vote(
-  world: World,
-  store: Store,
-  log: StoredLog,
-  done: () => Promise<boolean> | boolean,
-): Promise<void> {
+async function vote(world: World, store: Store, log: StoredLog, done: () => Promise<boolean> | boolean): Promise<void> {
   for (let votes = 0; !(await done()); votes++) {
     assert.ok(votes < 5000, 'it never comes to that')
     log.saveHardState({ term: log.hardState.term + 1, votedFor: undefined, suspect: false })
@@ -100,9 +95,7 @@ test('a checkpoint takes the place of the last one only when the journal it spea
   // Once a checkpoint is being written, the frame that is under way, which it covers, stays under way.
   let writing = false
   const isFrameUnderWay = (): boolean =>
-    world.disk.calls.some(
-      ({ operation, path, ended }) => operation === 'write' && path.endsWith('.journal') && !ended,
-    )
+    world.disk.calls.some(({ operation, path, ended }) => operation === 'write' && path.endsWith('.journal') && !ended)
   world.disk.holds = (call) => {
     if (isCheckpointBegun(call) && isFrameUnderWay()) writing = true
     return writing && call.operation === 'sync' && call.path.endsWith('.journal')
@@ -135,13 +128,10 @@ test('a file that was begun while a checkpoint was written is not recycled with 
   await world.pass(100)
   assert.equal(world.disk.held, 1, 'a checkpoint waits for its name')
   const begun = (): number =>
-    world.disk.calls.filter(({ operation, path }) => operation === 'write' && path.endsWith('.tmp'))
-      .length
+    world.disk.calls.filter(({ operation, path }) => operation === 'write' && path.endsWith('.tmp')).length
   const checkpoints = begun()
   const active = (): string | undefined =>
-    world.disk.calls.findLast(
-      ({ operation, path }) => operation === 'write' && path.endsWith('.journal'),
-    )?.path
+    world.disk.calls.findLast(({ operation, path }) => operation === 'write' && path.endsWith('.journal'))?.path
   await vote(world, store, log, () => active() === '/data/journal/000002.journal')
   world.disk.release()
   world.disk.holds = isRename
@@ -331,11 +321,7 @@ test('tails that take too much memory are written back side by side, the more th
     [{ dirtyBytesMax: 1 << 20, writebackBytes: 100 }, 1],
   ] as const) {
     const world = new World()
-    const journal = {
-      journalFileBytes: 1 << 16,
-      journalFirstFileBytes: 1 << 16,
-      groupBytesMax: 1 << 16,
-    }
+    const journal = { journalFileBytes: 1 << 16, journalFirstFileBytes: 1 << 16, groupBytesMax: 1 << 16 }
     const store = await world.open({ ...QUIET, ...journal, journalBytesMax: 1 << 20, ...sizes })
     world.disk.holds = ({ path }) => path.endsWith('.log')
     const logs = Array.from({ length: 40 }, (_, i) => create(store, `log-${i}`))

@@ -12,17 +12,10 @@ test('who waits for a frame waits for its sync', async () => {
   const host = simulation.host('node')
   const env = host.boot()
   await simulation.settle(env.disk.makeDirectory('/journal'))
-  const slots = new JournalSlots(env.disk, '/journal', {
-    fileBytes: 8192,
-    firstFileBytes: 8192,
-    bytesMax: 65_536,
-  })
+  const slots = new JournalSlots(env.disk, '/journal', { fileBytes: 8192, firstFileBytes: 8192, bytesMax: 65_536 })
   await simulation.settle(slots.addSpare(8192))
   await simulation.settle(slots.addSpare(8192))
-  const writer = new JournalWriter(slots, env.host, {
-    generation: { number: 1, salt: 7 },
-    nextLsn: 1,
-  })
+  const writer = new JournalWriter(slots, env.host, { generation: { number: 1, salt: 7 }, nextLsn: 1 })
   const frame = writer.frame()
   const hardState = { term: 3, votedFor: asNodeId(1), suspect: false }
   frame.add({ type: 'hard-state', incarnation: 1, hardState })

@@ -14,12 +14,7 @@ import {
   type Generation,
   SLOT_HEAD_BYTES,
 } from './journal-frame.ts'
-import {
-  encodeBytes,
-  encodeRecord,
-  type BytesRecord,
-  type JournalRecord,
-} from './journal-record.ts'
+import { encodeBytes, encodeRecord, type BytesRecord, type JournalRecord } from './journal-record.ts'
 import type { JournalSlots } from './journal-slots.ts'
 import type { Piece } from './piece.ts'
 import type { JournalMetrics } from './storage-metrics.ts'
@@ -65,13 +60,7 @@ export class Frame {
   }
 
   /** `data` and `crc` are the piece's. It gets its position when the frame is written. */
-  addPiece(
-    type: BytesRecord['type'],
-    incarnation: number,
-    piece: Piece,
-    data: Uint8Array,
-    crc: number,
-  ): void {
+  addPiece(type: BytesRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
     const { base, end, maxTimestampMs, bytes } = piece
     encodeBytes(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
     this.records++
@@ -208,11 +197,7 @@ export class JournalWriter {
   /** The frame as it goes to disk: small parts copied together, large blobs as they are. */
   #chunks(
     frame: Frame,
-    {
-      slotHead,
-      head,
-      meta,
-    }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },
+    { slotHead, head, meta }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },
   ): Uint8Array[] {
     const padding = frame.bytes - FRAME_HEAD_BYTES - meta.length - frame.dataBytes
     let small = SLOT_HEAD_BYTES + head.length + meta.length + padding

@@ -53,10 +53,7 @@ export class LevelAge {
   static async open(options: LevelAgeOptions): Promise<LevelAge> {
     const { env, directory, level, previous } = options
     const counted = await readCounted(env.disk, `${folderIn(directory)}/${LEVEL_AGE_FILE}`)
-    const goesOn =
-      counted !== undefined &&
-      counted.level === level &&
-      sameGeneration(counted.generation, previous)
+    const goesOn = counted !== undefined && counted.level === level && sameGeneration(counted.generation, previous)
     return new LevelAge(options, goesOn ? counted.ms : 0)
   }
 

@@ -36,8 +36,7 @@ async function reopened(world: World): Promise<{ store: Store; log: StoredLog }>
 const read = async (world: World, log: StoredLog, from: number) =>
   world.do((async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))())
 
-const fails = (code: string) => (error: unknown) =>
-  error instanceof StoreError && error.code === code
+const fails = (code: string) => (error: unknown) => error instanceof StoreError && error.code === code
 
 test('it knows its epochs from the log start on, and has bytes from the local start on', async () => {
   const world = new World()
@@ -64,10 +63,7 @@ test('it goes on, is compacted where it has bytes, and is never cut below them',
   const { store, log } = await begunLater(world)
   append(log)
   assert.throws(() => log.truncate(position(2, 2)), /below the local start/)
-  assert.equal(
-    await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(4) })),
-    undefined,
-  )
+  assert.equal(await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(4) })), undefined)
   const rewriter = await world.do(log.rewriteSegments({ from: asOffset(3), to: asOffset(5) }))
   const kept = [await read(world, log, 3), await read(world, log, 4)]
   await world.do(rewriter!.write(Buffer.concat(kept.flatMap(({ chunks }) => chunks))))

@@ -155,10 +155,7 @@ export class LocalStore implements Store {
       logs: () => this.#logs.values(),
       onError,
     }
-    this.#writebacks = new Writebacks({
-      ...shared,
-      resumeAppends: () => this.#committer.roomChanged(),
-    })
+    this.#writebacks = new Writebacks({ ...shared, resumeAppends: () => this.#committer.roomChanged() })
     this.#maintenance = new Maintenance({
       ...shared,
       disk,
@@ -202,9 +199,7 @@ export class LocalStore implements Store {
     assert(this.#logs.size === 0, 'a directory that holds something takes no place')
     await beginAsSuspect(this.#env, this.#directory)
     await this.replacedDirectories.accept([...known, presentId])
-    await this.#changeIdentity(() =>
-      this.#writeIdentity({ directoryId: presentId, level: this.#level }),
-    )
+    await this.#changeIdentity(() => this.#writeIdentity({ directoryId: presentId, level: this.#level }))
   }
 
   get level(): number {
@@ -247,10 +242,7 @@ export class LocalStore implements Store {
   create(id: LogId, options: CreateOptions): StoredLog {
     this.#checkOpen()
     const descriptor = (options.descriptor ?? NO_DESCRIPTOR).slice()
-    assert(
-      descriptor.length <= DESCRIPTOR_BYTES_MAX,
-      () => `descriptor of ${descriptor.length} bytes`,
-    )
+    assert(descriptor.length <= DESCRIPTOR_BYTES_MAX, () => `descriptor of ${descriptor.length} bytes`)
     this.#checkTombstone(id, options.tombstone)
     if (this.#logs.has(id)) throw new StoreError('exists', `log ${id} already exists`)
     const incarnation = this.#state.nextIncarnation
@@ -258,10 +250,7 @@ export class LocalStore implements Store {
     // The controller has assigned the replica already, as a leader has accepted replicated bytes.
     this.#space.admit(0, this.#options.priorityOf(directory), 'replicated')
     this.#state.nextIncarnation++
-    const log = this.#newLog(
-      new LogState({ incarnation, id, directory, config: options.config, descriptor }),
-      false,
-    )
+    const log = this.#newLog(new LogState({ incarnation, id, directory, config: options.config, descriptor }), false)
     this.#logs.set(id, log)
     const last = [...this.#dropping].findLast((other) => other.id === id)
     const tombstone = stricterTombstone(this.#tombstones.get(id), options.tombstone)

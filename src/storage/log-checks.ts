@@ -9,11 +9,7 @@ import type { StoredInstall, StoredLog } from './store.ts'
 
 type AcceptedLog = Pick<StoredLog, 'end' | 'logStart' | 'localStart' | 'epochs'>
 
-export function checkContiguous(
-  log: AcceptedLog,
-  batches: Uint8Array,
-  summary: readonly BatchSummary[],
-): void {
+export function checkContiguous(log: AcceptedLog, batches: Uint8Array, summary: readonly BatchSummary[]): void {
   const { end } = log
   assert(end.epoch !== NO_EPOCH, 'an append needs an epoch')
   assert(summary.length > 0, 'an append has batches')
@@ -43,10 +39,7 @@ export function checkCut({ end, logStart, localStart, epochs }: AcceptedLog, to:
   assert(to.offset <= end.offset, () => `truncation to ${to.offset} above the end`)
   const above = epochs.entries.find((entry) => entry.epoch > to.epoch)
   const kept = epochs.entries.findLast((entry) => entry.epoch <= to.epoch)
-  assert(
-    above === undefined || to.offset <= above.start,
-    () => `epoch ${to.epoch} ended before ${to.offset}`,
-  )
+  assert(above === undefined || to.offset <= above.start, () => `epoch ${to.epoch} ended before ${to.offset}`)
   assert(
     kept === undefined ? to.offset === logStart : to.offset >= kept.start,
     () => `epoch ${to.epoch} starts after ${to.offset}`,

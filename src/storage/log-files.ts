@@ -18,13 +18,7 @@ import { adjoined, type Piece } from './piece.ts'
 import { StoreError } from './store.ts'
 import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
 import type { SegmentReader } from './segment-reader.ts'
-import {
-  extentOf,
-  planParts,
-  type SegmentPart,
-  type SegmentWriter,
-  type Extent,
-} from './segment-writer.ts'
+import { extentOf, planParts, type SegmentPart, type SegmentWriter, type Extent } from './segment-writer.ts'
 
 export interface LogFilesHooks {
   wake(log: Log): void
@@ -157,9 +151,7 @@ export class LogFiles {
       await this.#disk.removeDirectory(path)
     } catch (error) {
       if (!isDiskError(error, 'ENOTEMPTY')) throw error
-      this.#logger.info('the folder of a deleted log is not empty, and is left in place', {
-        directory,
-      })
+      this.#logger.info('the folder of a deleted log is not empty, and is left in place', { directory })
     }
   }
 
@@ -167,23 +159,14 @@ export class LogFiles {
   async #write(log: Log, pieces: readonly Piece[]): Promise<Extent[] | undefined> {
     const last = log.state.segments.at(-1)
     // A damaged segment gets no more: it is to be written anew as it is.
-    const open =
-      last !== undefined &&
-      last.rolled !== true &&
-      log.damages.ofSegment(last.baseOffset) === undefined
+    const open = last !== undefined && last.rolled !== true && log.damages.ofSegment(last.baseOffset) === undefined
     const parts = planParts(open ? last : undefined, pieces, log.config)
     for (const { segment, position } of parts) {
       // Law R3: a write begins where the recorded bytes end. A new segment's file is emptied first.
       const isPastEnd =
         last === undefined ||
-        (position === 0
-          ? segment >= last.endOffset
-          : segment === last.baseOffset && position === last.bytes)
-      assert(
-        isPastEnd,
-        () =>
-          `${log.id}: a write at byte ${position} of segment ${segment} would overwrite records`,
-      )
+        (position === 0 ? segment >= last.endOffset : segment === last.baseOffset && position === last.bytes)
+      assert(isPastEnd, () => `${log.id}: a write at byte ${position} of segment ${segment} would overwrite records`)
     }
     try {
       await this.#writer.write(log.path, parts)
@@ -198,8 +181,7 @@ export class LogFiles {
       this.#hooks.wrote(part.bytes)
       // `flatMap` takes many times as long.
       const batches = []
-      for (const data of adjoined(part.pieces))
-        for (const batch of summarizeBatches(data)) batches.push(batch)
+      for (const data of adjoined(part.pieces)) for (const batch of summarizeBatches(data)) batches.push(batch)
       const segment = indexed(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
       if (this.#indexes.onWritten(segment, part.position, batches)) {
         void this.#run(() => this.#indexing(segment, () => this.#indexes.catchUp(segment)))
@@ -255,10 +237,7 @@ export class LogFiles {
     if (swap !== undefined) await this.#swap(log, swap)
     const live = new Set(log.state.segments.map(({ baseOffset }) => baseOffset))
     for (const base of remove) {
-      assert(
-        !live.has(base),
-        () => `${log.id}: segment ${base} is to be deleted, but is still in the log`,
-      )
+      assert(!live.has(base), () => `${log.id}: segment ${base} is to be deleted, but is still in the log`)
       await this.#indexes.remove(log.path, base)
       await this.#removeFile(segmentFile(log.path, base, 'log'))
     }
@@ -300,11 +279,7 @@ export class LogFiles {
   }
 
   /** Runs alone on the log's files; the log is woken afterwards. */
-  #task(
-    log: Log,
-    kind: 'direct' | 'background',
-    body: () => Promise<Written | undefined>,
-  ): Promise<void> {
+  #task(log: Log, kind: 'direct' | 'background', body: () => Promise<Written | undefined>): Promise<void> {
     log.files.beginTask(kind)
     return this.#run(async () => {
       log.files.endTask(await body())

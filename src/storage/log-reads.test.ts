@@ -91,10 +91,7 @@ test('damage that is cut away while it is looked for is none', async () => {
     async (log) => log.read({ from: asOffset(2), below: asOffset(3), maxBytes: 1 }),
     (log) => log.seekTimestamp(1500, asOffset(3)),
   ]
-  for (const [search, replaced] of searches.flatMap((one) => [
-    [one, false] as const,
-    [one, true] as const,
-  ])) {
+  for (const [search, replaced] of searches.flatMap((one) => [[one, false] as const, [one, true] as const])) {
     // Whichever of its reads the truncation overtakes.
     for (let step = 0, overtaken = true; overtaken; step++) {
       const world = new World()
@@ -157,8 +154,7 @@ test('readers that go on where they were find their place at once, after a trunc
       calls.every(({ operation }) => operation !== 'unlink'),
       'no index was found wrong',
     )
-    return calls.filter(({ operation, path }) => operation === 'read' && path.endsWith('.log'))
-      .length
+    return calls.filter(({ operation, path }) => operation === 'read' && path.endsWith('.log')).length
   }
   /** Two readers in turn, the second one batch behind. */
   const readOn = async (): Promise<number[]> => {

@@ -1,13 +1,7 @@
 // Reads of one log: from memory at once, otherwise from a segment file; timestamps; the list of segments as accepted.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import {
-  baseOffsetAt,
-  batchBytesAt,
-  batchesIn,
-  lastOffsetAt,
-  leaderEpochAt,
-} from '../records/batch-header.ts'
+import { baseOffsetAt, batchBytesAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../records/filler.ts'
 import type { IndexedSegment } from './index-store.ts'
 import type { Log } from './log.ts'
@@ -92,8 +86,7 @@ export class LogReads {
   ): Promise<Offset | undefined> {
     const { truncations } = log
     const isCut = cutSince(log, segment)
-    const changed = (): boolean =>
-      log.truncations !== truncations || log.dropped || segment.endOffset <= log.localStart
+    const changed = (): boolean => log.truncations !== truncations || log.dropped || segment.endOffset <= log.localStart
     const known = log.damages.ofSegment(segment.baseOffset)
     // What lies below the local start is healed by nobody, and in nobody's way.
     if (known !== undefined && known.to > log.localStart) throw damaged(log, known)
@@ -247,9 +240,7 @@ export class LogReads {
       bytes,
       // Below the local start a filler may stand for more than its epoch.
       epochAt: (offset) => {
-        return offset < log.localStart || offset >= log.cleanBelow
-          ? undefined
-          : log.epochs.epochAt(offset)
+        return offset < log.localStart || offset >= log.cleanBelow ? undefined : log.epochs.epochAt(offset)
       },
     })
     if (found === undefined || log.truncations !== truncations || log.dropped) return undefined
@@ -262,9 +253,7 @@ export class LogReads {
   #hint(log: Log, segment: SegmentState, offset: Offset): ReadHint | undefined {
     const known = this.#hints.get(log)
     if (known === undefined || known.truncations !== log.truncations) return undefined
-    return known.hints.findLast(
-      (hint) => hint.offset === offset && hint.segment === segment.baseOffset,
-    )
+    return known.hints.findLast((hint) => hint.offset === offset && hint.segment === segment.baseOffset)
   }
 
   #remember(log: Log, hint: ReadHint): void {
@@ -284,10 +273,7 @@ export class LogReads {
   }
 }
 
-export function indexed(
-  log: Log,
-  segment: Pick<SegmentState, 'baseOffset' | 'bytes'>,
-): IndexedSegment {
+export function indexed(log: Log, segment: Pick<SegmentState, 'baseOffset' | 'bytes'>): IndexedSegment {
   return {
     directory: log.path,
     base: segment.baseOffset,
@@ -341,10 +327,7 @@ function checkEpochs(log: Log, read: StoredBytes): void {
     for (const at of batchesIn(chunk)) {
       if (leaderEpochAt(chunk, at) === log.epochs.epochAt(lastOffsetAt(chunk, at))) continue
       const offset = baseOffsetAt(chunk, at)
-      throw new StoreError(
-        'corrupt',
-        `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`,
-      )
+      throw new StoreError('corrupt', `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`)
     }
   }
 }
@@ -361,7 +344,5 @@ function segmentAt(segments: readonly SegmentState[], offset: Offset): SegmentSt
 }
 
 function segmentsInFiles({ state, localStart, cleanBelow }: Log): SegmentState[] {
-  return state.segments.filter(
-    ({ baseOffset, endOffset }) => endOffset > localStart && baseOffset < cleanBelow,
-  )
+  return state.segments.filter(({ baseOffset, endOffset }) => endOffset > localStart && baseOffset < cleanBelow)
 }

@@ -111,19 +111,13 @@ export class LogState {
   }
 
   /** `piece` comes with `append` and `copy`: the new one, or the same with its new place. */
-  apply(
-    record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>,
-    piece?: Piece,
-  ): void {
+  apply(record: Exclude<JournalRecord, { type: 'create' | 'drop' | 'tombstone' }>, piece?: Piece): void {
     switch (record.type) {
       case 'hard-state':
         this.hardState = record.hardState
         return
       case 'epoch-start':
-        assert(
-          record.start === this.endOffset,
-          () => `epoch starts at ${record.start}, not at the end`,
-        )
+        assert(record.start === this.endOffset, () => `epoch starts at ${record.start}, not at the end`)
         this.epochs.add(epochStartOf(record))
         return
       case 'append':
@@ -166,10 +160,7 @@ export class LogState {
     let kept = 0
     for (const batch of summarizeBatches(dataOf(piece))) {
       if (batch.baseOffset >= offset) break
-      assert(
-        batch.lastOffset < offset,
-        () => `cut at ${offset} inside the batch at ${batch.baseOffset}`,
-      )
+      assert(batch.lastOffset < offset, () => `cut at ${offset} inside the batch at ${batch.baseOffset}`)
       kept += batch.bytes
     }
     return kept
@@ -188,9 +179,7 @@ export class LogState {
   #mayBeginAt({ base, end }: Pick<BytesRecord, 'base' | 'end'>): boolean {
     if (base === this.endOffset) return true
     const isEmpty = this.segments.length === 0 && this.tail.length === 0
-    return (
-      isEmpty && this.endOffset === this.logStart && base < this.logStart && end > this.logStart
-    )
+    return isEmpty && this.endOffset === this.logStart && base < this.logStart && end > this.logStart
   }
 
   #copy(copy: Piece): void {

@@ -31,10 +31,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
   { weight: 2, arbitrary: share.map((value) => ({ kind: 'clean' as const, share: value })) },
   { weight: 1, arbitrary: share.map((value) => ({ kind: 'truncate' as const, share: value })) },
-  {
-    weight: 3,
-    arbitrary: fc.record({ kind: fc.constantFrom('let-go', 'forget', 'give-back'), share }),
-  },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constantFrom('let-go', 'forget', 'give-back'), share }) },
   {
     weight: 3,
     arbitrary: fc
@@ -78,13 +75,7 @@ class Pair {
       view.setInt32(8, bytes - 12)
       view.setInt32(23, count - 1)
       view.setBigInt64(35, BigInt(count))
-      const batch = {
-        baseOffset,
-        lastOffset: asOffset(baseOffset + count - 1),
-        bytes,
-        maxTimestampMs: count,
-        data,
-      }
+      const batch = { baseOffset, lastOffset: asOffset(baseOffset + count - 1), bytes, maxTimestampMs: count, data }
       this.batches.push(batch)
       return batch
     })

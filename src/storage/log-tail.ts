@@ -2,13 +2,7 @@
 // them: what arrived from the network then dies young, and many small batches are one object and not many. Bytes in a chunk never change.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import {
-  baseOffsetAt,
-  batchBytesAt,
-  lastOffsetAt,
-  maxTimestampAt,
-  type BatchSummary,
-} from '../records/batch-header.ts'
+import { baseOffsetAt, batchBytesAt, lastOffsetAt, maxTimestampAt, type BatchSummary } from '../records/batch-header.ts'
 import { newPiece, type Piece } from './piece.ts'
 import type { ReadRequest, StoredBytes } from './store.ts'
 import { SHARED_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
@@ -46,11 +40,7 @@ export class LogTail {
     for (const batch of batches) maxTimestampMs = Math.max(maxTimestampMs, batch.maxTimestampMs)
     const chunk = this.#chunkFor(data, base)
     if (chunk.isPooled) chunk.memory.set(data, chunk.to)
-    const piece = newPiece(
-      { base, end, bytes: data.length, maxTimestampMs },
-      chunk.memory,
-      chunk.to,
-    )
+    const piece = newPiece({ base, end, bytes: data.length, maxTimestampMs }, chunk.memory, chunk.to)
     this.#extend(chunk, piece)
     return piece
   }
@@ -59,10 +49,7 @@ export class LogTail {
   adopt(piece: Piece): void {
     const { base, memory } = piece
     const last = this.#chunks.at(-1)
-    this.#extend(
-      last?.memory === memory ? last : this.#addChunk(base, { memory, isPooled: false }),
-      piece,
-    )
+    this.#extend(last?.memory === memory ? last : this.#addChunk(base, { memory, isPooled: false }), piece)
   }
 
   #extend(chunk: TailChunk, { bytes, end }: Piece): void {
@@ -77,9 +64,7 @@ export class LogTail {
     const isOpen = last?.state === 'held' && last.isPooled
     if (isOpen && last.to + data.length <= last.memory.length) return last
     const isPooled = data.length <= COPIED_BYTES_MAX
-    const memory = isPooled
-      ? this.#cache.poolFor(data.length).take(this.#roomFor(data.length))
-      : data
+    const memory = isPooled ? this.#cache.poolFor(data.length).take(this.#roomFor(data.length)) : data
     return this.#addChunk(base, { memory, isPooled })
   }
 
@@ -172,16 +157,10 @@ export class LogTail {
   /** Undefined when `from` is not in memory. `from` must be less than `below`. */
   read(request: ReadRequest): StoredBytes | undefined {
     const last = this.#chunks.at(-1)
-    if (last === undefined || request.from < last.base || request.from >= last.end)
-      return this.#readChunks(request)
+    if (last === undefined || request.from < last.base || request.from >= last.end) return this.#readChunks(request)
     // Followers and consumers without lag read from the newest chunk alone.
     const { at, bytes, next } = partOf(last, request, request.maxBytes, true)
-    return {
-      chunks: [last.memory.subarray(at, at + bytes)],
-      bytes,
-      next,
-      release: this.#cache.lend(last),
-    }
+    return { chunks: [last.memory.subarray(at, at + bytes)], bytes, next, release: this.#cache.lend(last) }
   }
 
   #readChunks(request: ReadRequest): StoredBytes | undefined {

@@ -53,14 +53,7 @@ test('a truncation above the durable position leaves that where it is', async ()
 })
 
 test('a truncation to where its epoch does not reach is a mistake of the caller', async () => {
-  for (const to of [
-    position(1, 5),
-    position(3, 7),
-    position(5, 8),
-    position(3, 3),
-    position(5, 5),
-    position(0, 1),
-  ]) {
+  for (const to of [position(1, 5), position(3, 7), position(5, 8), position(3, 3), position(5, 5), position(0, 1)]) {
     const world = new World()
     const { log } = await logOfThreeEpochs(world)
     assert.throws(() => log.truncate(to), { name: 'AssertionError' }, JSON.stringify(to))
@@ -89,11 +82,7 @@ test('what replaced truncated batches is read, from memory too', async () => {
 test('a truncation to the border of two segments needs no look into either', async () => {
   const world = new World()
   const store = await world.open()
-  const log = create(store, 'a', {
-    segmentBytes: 4000,
-    segmentMs: 1_000_000,
-    indexIntervalBytes: 512,
-  })
+  const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
   const sent = [append(log, 3000), append(log, 3000)]
   append(log, 3000)
   await world.do(store.flush())
@@ -138,11 +127,7 @@ test('nothing is written over truncated bytes of a file before the truncation is
 test('a large append waits for the log start before it: nothing touches files before that is durable', async () => {
   const world = new World()
   const store = await world.open()
-  const log = create(store, 'a', {
-    segmentBytes: 4000,
-    segmentMs: 1_000_000,
-    indexIntervalBytes: 512,
-  })
+  const log = create(store, 'a', { segmentBytes: 4000, segmentMs: 1_000_000, indexIntervalBytes: 512 })
   for (let i = 0; i < 3; i++) append(log, 3000)
   await world.do(store.flush())
   await world.pass(100)

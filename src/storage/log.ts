@@ -4,13 +4,7 @@
 // Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
 
 import { assert } from '../base/assert.ts'
-import {
-  asOffset,
-  type LeaderEpoch,
-  type LocalStart,
-  type LogId,
-  type Offset,
-} from '../base/brand.ts'
+import { asOffset, type LeaderEpoch, type LocalStart, type LogId, type Offset } from '../base/brand.ts'
 import { epochStartOf, NO_EPOCH, type EpochTable } from '../base/epoch-table.ts'
 import { Level } from '../base/format-level.ts'
 import { type Position } from '../base/position.ts'
@@ -202,8 +196,7 @@ export class Log implements StoredLog {
     const priority = priorityOfAppend(this.priority, batches)
     this.#host.admit(batches.length, priority, replicated ? 'replicated' : 'new')
     const { segmentBytes } = this.#config
-    if (summary.length === 1 || batches.length <= segmentBytes)
-      return this.#appendPiece(batches, summary, checked)
+    if (summary.length === 1 || batches.length <= segmentBytes) return this.#appendPiece(batches, summary, checked)
     for (const part of splitBatches(batches, summary, segmentBytes)) {
       this.#appendPiece(part.bytes, part.batches, checked)
     }
@@ -250,10 +243,7 @@ export class Log implements StoredLog {
 
   advanceLogStart(offset: Offset): void {
     this.#checkUsable()
-    assert(
-      offset <= this.#end.offset,
-      () => `log start ${offset} above the end ${this.#end.offset}`,
-    )
+    assert(offset <= this.#end.offset, () => `log start ${offset} above the end ${this.#end.offset}`)
     if (offset <= this.logStart) return
     this.#starts.advance(offset)
     this.#epochs.advanceLogStart(offset)
@@ -454,10 +444,7 @@ export class Log implements StoredLog {
   }
 
   #checkVoters(): void {
-    assert(
-      this.#host.level() >= Level.MEMBERSHIP,
-      () => `${this.id} changes voters below the feature level`,
-    )
+    assert(this.#host.level() >= Level.MEMBERSHIP, () => `${this.id} changes voters below the feature level`)
   }
 
   #checkUsable(): void {

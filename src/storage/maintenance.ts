@@ -41,8 +41,7 @@ export class Maintenance {
     const { space, slots, rolls, writebacks } = this.#deps
     for (const { log, onlyExtendsTail } of commits) if (!onlyExtendsTail) rolls.changed(log)
     if (slots.spares < 2) this.ensureRoom(0)
-    if (this.#isCheckpointDue())
-      this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
+    if (this.#isCheckpointDue()) this.#beginCheckpoint({ isNeeded: false }).catch(this.#deps.onError)
     space.refresh()
     writebacks.committed(commits)
   }
@@ -181,8 +180,7 @@ export class Maintenance {
     // Beyond the bound only for the reserve, for a frame larger than any file, and where the file that is being written is
     // all there is: it is not recycled before the next is begun. What is too much goes once it is recycled.
     const oversize = (): boolean => this.#wantedBytes + SLOT_HEAD_BYTES > options.journalFileBytes
-    const must = (): boolean =>
-      this.#lacksRoom() && (slots.spares === 0 || oversize() || slots.live.length === 1)
+    const must = (): boolean => this.#lacksRoom() && (slots.spares === 0 || oversize() || slots.live.length === 1)
     while (((this.#wantsRoom() && this.#mayGrow()) || must()) && !this.#closed) {
       if (!(await this.#grow())) return
     }
@@ -248,9 +246,7 @@ export class Maintenance {
       const bytes = encodeCheckpoint({ cursor, state })
       const needed = state.neededSequences()
       try {
-        await writeCheckpoint(disk, options.directory, bytes, () =>
-          writer.whenDurable(cursor.nextLsn - 1),
-        )
+        await writeCheckpoint(disk, options.directory, bytes, () => writer.whenDurable(cursor.nextLsn - 1))
       } catch (error) {
         if (!isDiskError(error, 'ENOSPC')) throw error
         space.noteFull()

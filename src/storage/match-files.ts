@@ -48,23 +48,12 @@ export async function matchFiles(
   for (const [incarnation, ranges] of damaged) {
     const { id, directory } = state.logs.get(incarnation)!
     for (const { from, to } of ranges)
-      env.log.error('a segment is missing or too short', {
-        event: 'damage',
-        id,
-        directory,
-        from,
-        to,
-      })
+      env.log.error('a segment is missing or too short', { event: 'damage', id, directory, from, to })
   }
   return damaged
 }
 
-async function matchLog(
-  env: StoreEnv,
-  path: string,
-  log: LogState,
-  level: number,
-): Promise<SegmentDamage[]> {
+async function matchLog(env: StoreEnv, path: string, log: LogState, level: number): Promise<SegmentDamage[]> {
   const { disk, clock } = env
   const mayBeStale = level < Level.TRIMMED_INDEXES
   const segments = new Map(log.segments.map((segment) => [segment.baseOffset, segment]))
@@ -80,8 +69,7 @@ async function matchLog(
     }
     if (parsed.kind !== 'log') {
       // A wrong time entry would go unnoticed, and the offset index of a rewritten segment may be that of its predecessor.
-      const isUsable =
-        segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
+      const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
       if (!isUsable) await unlinkIfThere(disk, `${path}/${name}`)
       continue
     }
@@ -128,12 +116,7 @@ function missing({ baseOffset, endOffset, bytes }: SegmentState): SegmentDamage 
   return { segment: baseOffset, from, to, position: 0, endPosition: bytes }
 }
 
-async function shortened(
-  disk: Disk,
-  path: string,
-  log: LogState,
-  segment: SegmentState,
-): Promise<SegmentDamage[]> {
+async function shortened(disk: Disk, path: string, log: LogState, segment: SegmentState): Promise<SegmentDamage[]> {
   const { baseOffset: base, endOffset: end, bytes } = segment
   const file = await disk.open(segmentFile(path, base, 'log'), 'read')
   try {
@@ -149,12 +132,7 @@ async function shortened(
   }
 }
 
-async function cut(
-  disk: Disk,
-  path: string,
-  base: LogState['endOffset'],
-  bytes: number,
-): Promise<void> {
+async function cut(disk: Disk, path: string, base: LogState['endOffset'], bytes: number): Promise<void> {
   await trimOffsetIndex(disk, path, base, bytes)
   const file = await disk.open(segmentFile(path, base, 'log'), 'write')
   try {

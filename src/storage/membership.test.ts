@@ -21,12 +21,7 @@ const voters = (...nodes: number[]): Voter[] =>
   nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: `d${node}` }))
 const JOINT = new VoterSet(voters(1), voters(2, 1))
 const A = asLogId('a')
-const TOMBSTONE: StoredHardState = {
-  term: 7,
-  votedFor: asNodeId(3),
-  suspect: false,
-  floor: position(6, 0),
-}
+const TOMBSTONE: StoredHardState = { term: 7, votedFor: asNodeId(3), suspect: false, floor: position(6, 0) }
 const EPOCHS = [
   { epoch: asLeaderEpoch(1), start: asOffset(0) },
   { epoch: asLeaderEpoch(2), start: asOffset(5), voters: JOINT },
@@ -35,20 +30,8 @@ const EPOCHS = [
 
 const RECORDS: readonly JournalRecord[] = [
   { type: 'hard-state', incarnation: 1, hardState: { ...TOMBSTONE, suspect: true } },
-  {
-    type: 'install',
-    incarnation: 1,
-    logStart: asOffset(5),
-    tombstonesRemovedBelow: asOffset(9),
-    epochs: EPOCHS,
-  },
-  {
-    type: 'epoch-start',
-    incarnation: 1,
-    epoch: asLeaderEpoch(4),
-    start: asOffset(5),
-    voters: JOINT.final,
-  },
+  { type: 'install', incarnation: 1, logStart: asOffset(5), tombstonesRemovedBelow: asOffset(9), epochs: EPOCHS },
+  { type: 'epoch-start', incarnation: 1, epoch: asLeaderEpoch(4), start: asOffset(5), voters: JOINT.final },
   { type: 'tombstone', incarnation: 2, hardState: TOMBSTONE },
 ]
 
@@ -120,11 +103,7 @@ test('below the feature level nothing of it is written', async () => {
 test('a level may be raised by several callers at once, and never falls', async () => {
   const world = new World()
   const store = await world.open()
-  await world.do(
-    Promise.all(
-      [Level.MEMBERSHIP, Level.TIERS, Level.MEMBERSHIP].map((level) => store.raiseLevel(level)),
-    ),
-  )
+  await world.do(Promise.all([Level.MEMBERSHIP, Level.TIERS, Level.MEMBERSHIP].map((level) => store.raiseLevel(level))))
   world.host.powerCut()
   assert.equal((await world.open()).level, Level.MEMBERSHIP)
 })

@@ -64,10 +64,7 @@ function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 100
   return batch
 }
 
-const position = (epoch: number, offset: number) => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
+const position = (epoch: number, offset: number) => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 test('what was flushed is there after a power cut, small and large, in order', async () => {
   const world = new World()
@@ -229,8 +226,7 @@ test('reads below the log start and above the end are out of range', async () =>
   const log = create(store)
   for (let i = 0; i < 5; i++) append(log)
   log.advanceLogStart(asOffset(2))
-  const read = (from: number) => () =>
-    log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 })
+  const read = (from: number) => () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 })
   for (const from of [0, 1, 6]) assert.throws(read(from), /outside/)
   const answer = await world.do(Promise.resolve(read(5)()))
   assert.deepEqual(answer, { chunks: [], bytes: 0, next: 5 })
@@ -242,9 +238,7 @@ test('a read gives at least one batch, whole ones, and stops at its bound', asyn
   const log = create(store)
   const sizes = [100, 3000, 100, 100]
   for (const size of sizes) append(log, size, 2)
-  const first = await world.do(
-    Promise.resolve(log.read({ from: asOffset(3), below: log.end.offset, maxBytes: 1 })),
-  )
+  const first = await world.do(Promise.resolve(log.read({ from: asOffset(3), below: log.end.offset, maxBytes: 1 })))
   assert.equal(first.bytes, 3061)
   assert.equal(first.next, 4)
   const bounded = await world.do(
@@ -329,10 +323,7 @@ test('a batch that fails its check is reported, and the end stays', async () => 
   world.host.kill()
   const log = (await world.open({ tailCacheBytes: 0 })).get(asLogId('a'))
   assert.ok(log !== undefined)
-  await assert.rejects(
-    world.read(log, 0),
-    (error) => error instanceof StoreError && error.code === 'corrupt',
-  )
+  await assert.rejects(world.read(log, 0), (error) => error instanceof StoreError && error.code === 'corrupt')
   assert.deepEqual(log.end, position(1, 1))
 })
 
@@ -374,8 +365,7 @@ test('a second process on the directory is refused, and told why', async () => {
   await world.open()
   await assert.rejects(
     world.open(),
-    (error) =>
-      error instanceof DiskError && error.code === 'LOCKED' && /in use/.test(error.message),
+    (error) => error instanceof DiskError && error.code === 'LOCKED' && /in use/.test(error.message),
   )
 })
 

@@ -48,18 +48,13 @@ export async function openStore(env: StoreEnv, given: OpenStoreOptions): Promise
     return store
   } catch (error) {
     await lock.release()
-    if (isDiskError(error, 'ENOSPC'))
-      throw new StoreError('storage-full', `not enough disk space to open ${directory}`)
+    if (isDiskError(error, 'ENOSPC')) throw new StoreError('storage-full', `not enough disk space to open ${directory}`)
     throw error
   }
 }
 
 /** Law R5. */
-async function recoverOrBeginAnew(
-  env: StoreEnv,
-  options: StoreOptions,
-  level: number,
-): Promise<Recovered> {
+async function recoverOrBeginAnew(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
   const { directory, onJournalDamage } = options
   await isSuspect(env, directory)
   try {

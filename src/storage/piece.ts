@@ -36,18 +36,7 @@ const NOT_LOADED = new Uint8Array(0)
 
 export function newPiece(batches: Batches, memory: Uint8Array, at: number): Piece {
   const { base, end, bytes, maxTimestampMs } = batches
-  return {
-    base,
-    end,
-    bytes,
-    maxTimestampMs,
-    memory,
-    at,
-    sequence: 0,
-    position: 0,
-    blobBytes: 0,
-    blobCrc: 0,
-  }
+  return { base, end, bytes, maxTimestampMs, memory, at, sequence: 0, position: 0, blobBytes: 0, blobCrc: 0 }
 }
 
 /** A piece that recovery found in the checkpoint or the journal. */

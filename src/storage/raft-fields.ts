@@ -60,10 +60,7 @@ export function decodeVoters(input: ByteReader): Pick<EpochStart, 'voters'> {
 }
 
 function decodeSet(input: ByteReader): Voter[] {
-  return Array.from({ length: input.u8() }, () => ({
-    nodeId: asNodeId(input.i64()),
-    directoryId: input.string(),
-  }))
+  return Array.from({ length: input.u8() }, () => ({ nodeId: asNodeId(input.i64()), directoryId: input.string() }))
 }
 
 function setsOf(voters: VoterSet | undefined): (readonly Voter[])[] {
@@ -81,22 +78,15 @@ export function votersBytes(voters: VoterSet | undefined): number {
   return bytes
 }
 
-export const hasVoters = (epochs: readonly EpochStart[]): boolean =>
-  epochs.some(({ voters }) => voters !== undefined)
+export const hasVoters = (epochs: readonly EpochStart[]): boolean => epochs.some(({ voters }) => voters !== undefined)
 
 /** The voters of a start, unless it can inherit them from the start before it. */
 function changedVoters(epochs: readonly EpochStart[], index: number): VoterSet | undefined {
   const { voters } = epochs[index]!
-  return voters !== undefined && epochs[index - 1]?.voters?.equals(voters) === true
-    ? undefined
-    : voters
+  return voters !== undefined && epochs[index - 1]?.voters?.equals(voters) === true ? undefined : voters
 }
 
-export function encodeEpochs(
-  out: ByteWriter,
-  epochs: readonly EpochStart[],
-  withVoters: boolean,
-): void {
+export function encodeEpochs(out: ByteWriter, epochs: readonly EpochStart[], withVoters: boolean): void {
   out.u32(epochs.length)
   for (const [index, { epoch, start }] of epochs.entries()) {
     out.i32(epoch)
@@ -120,8 +110,5 @@ export function decodeEpochs(input: ByteReader, withVoters: boolean): EpochStart
 export function epochsBytes(epochs: readonly EpochStart[]): number {
   const plain = (4 + 8) * epochs.length
   if (!hasVoters(epochs)) return plain
-  return epochs.reduce(
-    (bytes, _, index) => bytes + votersBytes(changedVoters(epochs, index)),
-    plain,
-  )
+  return epochs.reduce((bytes, _, index) => bytes + votersBytes(changedVoters(epochs, index)), plain)
 }

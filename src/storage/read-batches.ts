@@ -81,10 +81,7 @@ async function findFirst(
   await scanBatches(file, range, (batch, position) => {
     const { baseOffset, bytes } = batch
     if (position === start.position && position > 0 && baseOffset > offset) {
-      throw new StoreError(
-        'corrupt',
-        `offset ${offset} is not at the position that the index gives`,
-      )
+      throw new StoreError('corrupt', `offset ${offset} is not at the position that the index gives`)
     }
     first = { position, baseOffset, bytes }
     if (batch.lastOffset >= offset) return false

@@ -92,10 +92,7 @@ test('a tail that an earlier start left in its journal file is checked', async (
   const file = await world.do(world.env.disk.open(path, 'write'))
   await world.do(file.write([Uint8Array.of(bytes[80]! ^ 1)], at + 80))
   world.host.kill()
-  await assert.rejects(
-    world.open(options),
-    (error) => error instanceof StoreError && error.code === 'corrupt',
-  )
+  await assert.rejects(world.open(options), (error) => error instanceof StoreError && error.code === 'corrupt')
 })
 
 test('a segment that is too short stays as short, so that the next start sees it too', async () => {

@@ -21,13 +21,7 @@ import { encodeCheckpoint, readCheckpoint, writeCheckpoint, type Checkpoint } fr
 import { logsInJournal } from './damaged-logs.ts'
 import { isDiskError } from './files.ts'
 import { loadTails } from './journal-blobs.ts'
-import {
-  decodeSlotHead,
-  sameGeneration,
-  SLOT_HEAD_BYTES,
-  type Generation,
-  type SlotHead,
-} from './journal-frame.ts'
+import { decodeSlotHead, sameGeneration, SLOT_HEAD_BYTES, type Generation, type SlotHead } from './journal-frame.ts'
 import { replayJournal, type ReadFrame } from './journal-reader.ts'
 import { JournalSlots } from './journal-slots.ts'
 import type { SegmentDamage } from './find-damage.ts'
@@ -63,11 +57,7 @@ interface FoundSlot {
 }
 
 /** `level`: the directory's feature level. */
-export async function recover(
-  env: StoreEnv,
-  options: StoreOptions,
-  level: number,
-): Promise<Recovered> {
+export async function recover(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
   try {
     return await recoverWhole(env, options, level)
   } catch (error) {
@@ -77,18 +67,12 @@ export async function recover(
   }
 }
 
-async function recoverWhole(
-  env: StoreEnv,
-  options: StoreOptions,
-  level: number,
-): Promise<Recovered> {
+async function recoverWhole(env: StoreEnv, options: StoreOptions, level: number): Promise<Recovered> {
   const { disk } = env
   const { directory } = options
   const journal = `${directory}/journal`
   for (const path of [directory, journal]) await disk.syncDirectory(path)
-  const checkpoint = await refusing(`${directory}/checkpoint`, undefined, () =>
-    readCheckpoint(disk, directory),
-  )
+  const checkpoint = await refusing(`${directory}/checkpoint`, undefined, () => readCheckpoint(disk, directory))
   if (checkpoint === undefined) throw new JournalDamage(`${directory} has no checkpoint`, [])
   const { state, cursor } = checkpoint
   const found = await refusing(journal, state, () => findSlots(env, journal))
@@ -97,9 +81,7 @@ async function recoverWhole(
   if (last !== undefined) await rewrite(last, found)
   const needed = state.neededSequences()
   for (const slot of found) {
-    const used =
-      slot.head !== undefined &&
-      (isOfCursor(slot.head, checkpoint) || needed.has(slot.head.sequence))
+    const used = slot.head !== undefined && (isOfCursor(slot.head, checkpoint) || needed.has(slot.head.sequence))
     if (used) await slot.file.sync()
   }
   await refusing(journal, state, () => loadTails([...state.logs.values()], found))
@@ -118,8 +100,7 @@ async function recoverWhole(
   }
   await adopt(slots, found, needed, nextSequence)
   const idle = found.filter(
-    ({ head }) =>
-      head === undefined || !(isOfCursor(head, checkpoint) || neededBefore.has(head.sequence)),
+    ({ head }) => head === undefined || !(isOfCursor(head, checkpoint) || neededBefore.has(head.sequence)),
   )
   await openGeneration(env, options, slots, {
     state,
@@ -133,11 +114,7 @@ async function recoverWhole(
 }
 
 /** Damage of the journal or the checkpoint: everything may be lost, so nothing is started. `known`: as far as it was read. */
-async function refusing<T>(
-  what: string,
-  known: NodeState | undefined,
-  body: () => Promise<T>,
-): Promise<T> {
+async function refusing<T>(what: string, known: NodeState | undefined, body: () => Promise<T>): Promise<T> {
   try {
     return await body()
   } catch (error) {
@@ -149,12 +126,7 @@ async function refusing<T>(
     const logs = [...(known?.logs.values() ?? [])]
     throw new JournalDamage(
       message,
-      logs.map(({ id, directory, descriptor, voters }) => ({
-        id,
-        directory,
-        descriptor,
-        ...(voters && { voters }),
-      })),
+      logs.map(({ id, directory, descriptor, voters }) => ({ id, directory, descriptor, ...(voters && { voters }) })),
     )
   }
 }
@@ -242,13 +214,7 @@ async function openGeneration(
   },
 ): Promise<void> {
   const { state, generation, nextLsn, nextSequence } = start
-  const cursor = {
-    generation,
-    nextLsn,
-    previousCrc: 0,
-    sequence: nextSequence - 1,
-    position: SLOT_HEAD_BYTES,
-  }
+  const cursor = { generation, nextLsn, previousCrc: 0, sequence: nextSequence - 1, position: SLOT_HEAD_BYTES }
   const bytes = encodeCheckpoint({ cursor, state })
   for (;;) {
     try {
@@ -258,10 +224,7 @@ async function openGeneration(
       if (!isDiskError(error, 'ENOSPC')) throw error
       // A file that neither this state nor the previous checkpoint needs makes room.
       if (await slots.giveUpSpare((name) => start.idle.has(name))) continue
-      throw new StoreError(
-        'storage-full',
-        `not enough disk space for a checkpoint in ${options.directory}`,
-      )
+      throw new StoreError('storage-full', `not enough disk space for a checkpoint in ${options.directory}`)
     }
   }
 }

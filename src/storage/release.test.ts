@@ -156,8 +156,7 @@ async function harm(world: World, base: number, at: number): Promise<void> {
   await world.do(file.close())
 }
 
-const isCorrupt = (error: unknown): boolean =>
-  error instanceof StoreError && error.code === 'corrupt'
+const isCorrupt = (error: unknown): boolean => error instanceof StoreError && error.code === 'corrupt'
 
 test('damage below goes with it', async () => {
   const world = new World()

@@ -13,8 +13,7 @@ const FILE = '/data/logs/a.1/00000000000000000000.log'
 
 const WAYS: Readonly<Record<string, (store: Store, log: StoredLog) => void>> = {
   'the log is dropped': (store) => store.drop(asLogId('a')),
-  'the log begins anew': (_, log) =>
-    log.install({ logStart: asOffset(6), epochs: log.epochs.entries.slice() }),
+  'the log begins anew': (_, log) => log.install({ logStart: asOffset(6), epochs: log.epochs.entries.slice() }),
   'the log start passes the damage': (_, log) => log.advanceLogStart(asOffset(5)),
 }
 

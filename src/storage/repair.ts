@@ -121,10 +121,7 @@ export class Repairs {
     if (segment === undefined) return undefined
     // The leader may have nothing below its log start any more: what lies below the local start is not missed.
     const filled = from > damage.from && from <= log.localStart && from < damage.to
-    assert(
-      from === damage.from || filled,
-      () => `repair from ${from}, the damage is at ${damage.from}`,
-    )
+    assert(from === damage.from || filled, () => `repair from ${from}, the damage is at ${damage.from}`)
     await this.#ensureDirectory(log.path)
     this.#admit(segment.bytes)
     const rewrite = await SegmentRewrite.begin(this.#disk, log.path, {
@@ -198,19 +195,11 @@ function upTo(
 }
 
 /** They continue the job, stay in the damage, and are what the log says they must be. */
-function checkBatches(
-  log: Log,
-  job: Job,
-  batches: Uint8Array,
-  summary: readonly BatchSummary[],
-): void {
+function checkBatches(log: Log, job: Job, batches: Uint8Array, summary: readonly BatchSummary[]): void {
   let { next } = job
   let at = 0
   for (const batch of summary) {
-    assert(
-      batch.baseOffset === next,
-      () => `repair with a batch at ${batch.baseOffset}, not ${next}`,
-    )
+    assert(batch.baseOffset === next, () => `repair with a batch at ${batch.baseOffset}, not ${next}`)
     assert(batch.lastOffset < job.damage.to, () => `repair beyond ${job.damage.to}`)
     const crc = crc32c(batches.subarray(at + ATTRIBUTES_AT, at + batch.bytes))
     const epoch = leaderEpochAt(batches, at)

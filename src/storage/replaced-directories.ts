@@ -92,8 +92,7 @@ function parse(text: string, path: string): readonly string[] {
     throw new StoreError('corrupt', `${path} was written by a newer version of Chronik`)
   }
   const directories = fields.get('directories')
-  const isList =
-    Array.isArray(directories) && directories.every((id): id is string => typeof id === 'string')
+  const isList = Array.isArray(directories) && directories.every((id): id is string => typeof id === 'string')
   if (fields.get('format') !== FORMAT || !isList || fields.get('crc') !== crcOf(directories)) {
     throw new StoreError('corrupt', `${path} is corrupt: its checksum is wrong`)
   }

@@ -88,8 +88,7 @@ function found(store: Store, id = 'a'): StoredLog {
 const epochs = (...entries: readonly (readonly [number, number])[]) =>
   entries.map(([epoch, start]) => ({ epoch: asLeaderEpoch(epoch), start: asOffset(start) }))
 
-const entriesOf = (log: StoredLog): number[][] =>
-  log.epochs.entries.map(({ epoch, start }) => [epoch, start])
+const entriesOf = (log: StoredLog): number[][] => log.epochs.entries.map(({ epoch, start }) => [epoch, start])
 
 const LARGE = SMALL_STORE.directBytesMin + 500
 
@@ -111,9 +110,7 @@ test('an install replaces the whole log; durable waits for it, appends may follo
   assert.deepEqual(log.end, position(6, 100))
   assert.deepEqual(log.durable, position(-1, 0))
   assert.equal(log.bytes, 0)
-  assert.deepEqual(log.segments(), [
-    { baseOffset: 100, endOffset: 100, bytes: 0, maxTimestampMs: -1 },
-  ])
+  assert.deepEqual(log.segments(), [{ baseOffset: 100, endOffset: 100, bytes: 0, maxTimestampMs: -1 }])
   const sent = [append(log, 70), append(log, LARGE)]
   assert.deepEqual(log.durable, position(-1, 0))
   assert.deepEqual(await machine.read(log), Buffer.concat(sent))
@@ -283,10 +280,7 @@ for (const how of ['kill', 'cut'] as const) {
         const again = found(await machine.open())
         const both = JSON.stringify(again.end) === JSON.stringify(position(4, 4))
         const neither = JSON.stringify(again.end) === JSON.stringify(position(1, 5))
-        assert.ok(
-          both || (neither && crashed),
-          `step ${step}: ended at ${JSON.stringify(again.end)}`,
-        )
+        assert.ok(both || (neither && crashed), `step ${step}: ended at ${JSON.stringify(again.end)}`)
         assert.deepEqual(await machine.read(again), Buffer.concat(both ? fresh : old))
         if (!crashed) return
       }
@@ -355,10 +349,7 @@ test('a descriptor is as durable as its log, from journal and checkpoint', async
   for (let start = 0; start < 3; start++) {
     machine.host.powerCut('lose')
     const again = await machine.open()
-    assert.deepEqual(
-      [...again.logs()].map((log) => log.id).toSorted(),
-      Object.keys(given).toSorted(),
-    )
+    assert.deepEqual([...again.logs()].map((log) => log.id).toSorted(), Object.keys(given).toSorted())
     for (const [id, descriptor] of Object.entries(given)) {
       assert.deepEqual(Buffer.from(found(again, id).descriptor), Buffer.from(descriptor ?? []))
     }

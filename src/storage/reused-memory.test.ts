@@ -40,10 +40,7 @@ test('a chunk that a truncation cuts back to what is in the segment is held no l
   append(log)
   world.disk.release()
   await world.pass(100)
-  assert.ok(
-    log.memoryStart < 21,
-    'the last batch shares its chunk with some that were written back',
-  )
+  assert.ok(log.memoryStart < 21, 'the last batch shares its chunk with some that were written back')
   log.truncate(position(1, 21))
   await world.do(store.flush())
   assert.equal(store.stats().tailCacheBytes, 0)

@@ -19,9 +19,7 @@ const filler = (from: number, last: number, epoch = 1): Uint8Array =>
 
 const range = (from: number, to: number) => ({ from: asOffset(from), to: asOffset(to) })
 
-async function sixSegments(
-  world: World,
-): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
+async function sixSegments(world: World): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
   const store = await world.open(UNCACHED)
   const log = create(store, 'a', ONE_BATCH_SEGMENTS)
   const sent = Array.from({ length: 6 }, () => append(log, LARGE))
@@ -29,12 +27,7 @@ async function sixSegments(
   return { store, log, sent }
 }
 
-async function begun(
-  world: World,
-  log: StoredLog,
-  from: number,
-  to: number,
-): Promise<SegmentRewriter> {
+async function begun(world: World, log: StoredLog, from: number, to: number): Promise<SegmentRewriter> {
   const rewriter = await world.do(log.rewriteSegments(range(from, to)))
   assert.ok(rewriter !== undefined)
   return rewriter
@@ -101,10 +94,7 @@ for (const how of ['kill', 'cut'] as const) {
         done = true
       }
       void working()
-      await world.simulation.run({
-        until: () => done || !world.host.alive,
-        untilMs: world.simulation.nowMs + 5000,
-      })
+      await world.simulation.run({ until: () => done || !world.host.alive, untilMs: world.simulation.nowMs + 5000 })
       world.host.onDiskStep = undefined
       if (world.host.alive) finished++
       world.host.powerCut('mix')
@@ -226,10 +216,7 @@ test('a read from inside a filler begins there, for a follower that ends there',
     assert.equal(read.bytes, bytes.length)
     const follower = create(await new World().open(), 'f')
     if (from > 0) {
-      follower.install({
-        logStart: asOffset(from),
-        epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }],
-      })
+      follower.install({ logStart: asOffset(from), epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }] })
     }
     follower.append(bytes, summarizeBatches(bytes))
     assert.equal(follower.end.offset, 4)
@@ -247,9 +234,7 @@ test('damage may end inside a filler of the leader', async () => {
   assert.deepEqual(log.damage, { from: 2, to: 3 })
   const leaders = filler(2, 4)
   assert.equal(await world.do(log.repair(leaders, summarizeBatches(leaders))), 3)
-  const read = await world.do(
-    Promise.resolve(log.read({ ...below(log), from: asOffset(2), maxBytes: 1 })),
-  )
+  const read = await world.do(Promise.resolve(log.read({ ...below(log), from: asOffset(2), maxBytes: 1 })))
   assert.deepEqual(Buffer.concat(read.chunks), Buffer.from(filler(2, 2)))
 })
 

@@ -29,10 +29,7 @@ export class Rewrites {
     const first = replaced[0]
     if (this.#closed || first === undefined || range.to > log.durable.offset) return undefined
     const file = await refusing(log, () =>
-      SegmentRewrite.begin(this.#disk, log.path, {
-        base: first.baseOffset,
-        revision: log.nextRevision(first),
-      }),
+      SegmentRewrite.begin(this.#disk, log.path, { base: first.baseOffset, revision: log.nextRevision(first) }),
     )
     const rewriter: Rewriter = new Rewriter(log, replaced, file, {
       admit: this.#admit,
@@ -98,16 +95,11 @@ class Rewriter implements SegmentRewriter {
       this.#admit(batches.length)
       let at = 0
       for (const batch of summarizeBatches(batches)) {
-        assert(
-          batch.baseOffset === this.#next,
-          () => `batch at ${batch.baseOffset}, not ${this.#next}`,
-        )
+        assert(batch.baseOffset === this.#next, () => `batch at ${batch.baseOffset}, not ${this.#next}`)
         assert(batch.lastOffset < this.#end, () => `batch beyond ${this.#end}`)
         const known = batch.baseOffset >= this.#log.logStart
         const epoch = this.#log.epochs.epochAt(batch.baseOffset)
-        const right =
-          leaderEpochAt(batches, at) === epoch &&
-          this.#log.epochs.epochAt(batch.lastOffset) === epoch
+        const right = leaderEpochAt(batches, at) === epoch && this.#log.epochs.epochAt(batch.lastOffset) === epoch
         assert(!known || right, () => `batch at ${batch.baseOffset} is not of epoch ${epoch}`)
         at += batch.bytes
         this.#next = asOffset(batch.lastOffset + 1)

@@ -13,18 +13,14 @@ export const swapFile = (directory: string, base: Offset, revision: number): str
   `${directory}/${String(base).padStart(20, '0')}.${revision}.swap`
 
 /** Undefined for names that are not such a file's. */
-export function parseSwapFile(
-  name: string,
-): { readonly base: Offset; readonly revision: number } | undefined {
+export function parseSwapFile(name: string): { readonly base: Offset; readonly revision: number } | undefined {
   const [, digits, revision] = /^(\d{20})\.(\d+)\.swap$/.exec(name) ?? []
   if (digits === undefined || revision === undefined) return undefined
   return { base: asOffset(Number(digits)), revision: Number(revision) }
 }
 
 /** Undefined for names that are no segment's. */
-export function parseSegmentFile(
-  name: string,
-): { readonly base: Offset; readonly kind: SegmentFileKind } | undefined {
+export function parseSegmentFile(name: string): { readonly base: Offset; readonly kind: SegmentFileKind } | undefined {
   const match = /^(\d{20})\.(log|index|timeindex)$/.exec(name)
   const [, digits, kind] = match ?? []
   if (digits === undefined || kind === undefined) return undefined

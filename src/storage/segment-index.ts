@@ -156,11 +156,7 @@ export class SegmentIndex {
   /** The entries of the offset index not yet in its file, encoded. */
   pendingOffsets(): Uint8Array {
     const bytes = new Uint8Array(this.pendingEntries * OFFSET_ENTRY_BYTES)
-    for (
-      let i = this.#firstPendingOffset, at = 0;
-      at < bytes.length;
-      i++, at += OFFSET_ENTRY_BYTES
-    ) {
+    for (let i = this.#firstPendingOffset, at = 0; at < bytes.length; i++, at += OFFSET_ENTRY_BYTES) {
       putInt32(bytes, at, this.#relative[i]!)
       putInt32(bytes, at + 4, this.#positions[i]!)
     }

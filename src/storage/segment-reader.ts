@@ -42,21 +42,15 @@ export class SegmentReader {
     }
     const index = hint === undefined ? await this.#indexes.ensure(segment, 'offsets') : undefined
     const from: ScanStart =
-      hint !== undefined
-        ? { position: hint.position, baseOffset: hint.offset }
-        : (index?.lookup(request.from) ?? START)
+      hint !== undefined ? { position: hint.position, baseOffset: hint.offset } : (index?.lookup(request.from) ?? START)
     try {
-      return await this.#files.use(path, (file) =>
-        readBatches(file, segment, request, { start: from, buffers }),
-      )
+      return await this.#files.use(path, (file) => readBatches(file, segment, request, { start: from, buffers }))
     } catch (error) {
       if (!(error instanceof StoreError) || from.position === 0) throw error
     }
     // Where the index or the hint points there is no such batch: either is only a cache, the segment itself decides.
     await this.#indexes.distrust(segment.directory, segment.base)
-    return this.#files.use(path, (file) =>
-      readBatches(file, segment, request, { start: START, buffers }),
-    )
+    return this.#files.use(path, (file) => readBatches(file, segment, request, { start: START, buffers }))
   }
 
   /** As `read` of a sound segment, but it fails where the hint is wrong, and changes nothing. */
@@ -89,11 +83,7 @@ export class SegmentReader {
     }
   }
 
-  async #positionBeside(
-    segment: IndexedSegment,
-    offset: Offset,
-    damage: SegmentDamage,
-  ): Promise<number> {
+  async #positionBeside(segment: IndexedSegment, offset: Offset, damage: SegmentDamage): Promise<number> {
     const { base, bytes } = segment
     if (offset > damage.from && offset < damage.to) return Math.max(1, damage.position)
     if (offset <= damage.from) {
@@ -185,9 +175,5 @@ function goodPart(
     return { segment, request, start }
   }
   const below = request.below < damage.from ? request.below : damage.from
-  return {
-    segment: { ...segment, bytes: damage.position },
-    request: { ...request, below },
-    start: START,
-  }
+  return { segment: { ...segment, bytes: damage.position }, request: { ...request, below }, start: START }
 }

@@ -20,13 +20,7 @@ export class SegmentRewrite {
   bytes = 0
   crc = 0
 
-  private constructor(
-    disk: Disk,
-    directory: string,
-    path: string,
-    file: DiskFile,
-    revision: number,
-  ) {
+  private constructor(disk: Disk, directory: string, path: string, file: DiskFile, revision: number) {
     this.#disk = disk
     this.#directory = directory
     this.#path = path

@@ -29,16 +29,10 @@ export interface SegmentPart {
 }
 
 /** Which segment each piece goes to, rolling as Kafka does: by size, by age of the first batch, by relative offset. */
-export function planParts(
-  last: SegmentState | undefined,
-  pieces: readonly Piece[],
-  config: LogConfig,
-): SegmentPart[] {
+export function planParts(last: SegmentState | undefined, pieces: readonly Piece[], config: LogConfig): SegmentPart[] {
   const parts: { segment: Offset; position: number; pieces: Piece[]; bytes: number }[] = []
   let current =
-    last === undefined
-      ? undefined
-      : { base: last.baseOffset, bytes: last.bytes, firstMs: last.firstTimestampMs }
+    last === undefined ? undefined : { base: last.baseOffset, bytes: last.bytes, firstMs: last.firstTimestampMs }
   let open = false
   for (const piece of pieces) {
     const firstMs = firstTimestampOf(piece)

@@ -55,10 +55,7 @@ test('one that was adopted waits above the end, through a power cut, and counts 
   const { held: counting, ahead, read } = await world.do(again.snapshots.survey())
   assert.deepEqual([counting, ahead], [[position(1, 3)], [position(1, 5)]])
   assert.equal(Buffer.from((await world.do(read(ahead[0]!)))?.bytes ?? []).toString(), 'five')
-  again.install({
-    logStart: asOffset(4),
-    epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }],
-  })
+  again.install({ logStart: asOffset(4), epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }] })
   assert.deepEqual(await held(world, again), [])
   const batch = testBatch({ baseOffset: 4, epoch: 1 })
   again.append(batch, summarizeBatches(batch))
@@ -82,10 +79,7 @@ test('one that was adopted for an earlier epoch stays where the log still has a 
   const { world, log } = await logTo(3)
   log.startEpoch(asLeaderEpoch(2))
   await world.do(log.snapshots.adopt(position(1, 5), body('five of one')))
-  log.install({
-    logStart: asOffset(4),
-    epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }],
-  })
+  log.install({ logStart: asOffset(4), epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }] })
   const batch = testBatch({ baseOffset: 4, epoch: 1 })
   log.append(batch, summarizeBatches(batch))
   const found = await world.do(log.snapshots.latest(asOffset(5)))

@@ -121,10 +121,7 @@ export class SnapshotFiles implements Snapshots {
       return bytes === undefined ? undefined : { at, bytes }
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
-      this.#logger.warn('a snapshot could not be read', {
-        directory: this.#directory,
-        why: error.code,
-      })
+      this.#logger.warn('a snapshot could not be read', { directory: this.#directory, why: error.code })
       return undefined
     }
   }
@@ -138,10 +135,7 @@ export class SnapshotFiles implements Snapshots {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (error.code === 'ENOSPC' && (await this.#freeSpace())) return this.#write({ at, bytes })
-      this.#logger.warn('a snapshot could not be written', {
-        directory: this.#directory,
-        why: error.code,
-      })
+      this.#logger.warn('a snapshot could not be written', { directory: this.#directory, why: error.code })
       return false
     }
   }
@@ -201,8 +195,7 @@ export function decodeSnapshot(bytes: Uint8Array, at: Position): Uint8Array | un
   }
 }
 
-const nameOf = (at: Position): string =>
-  `${String(at.offset).padStart(20, '0')}-${at.epoch}.snapshot`
+const nameOf = (at: Position): string => `${String(at.offset).padStart(20, '0')}-${at.epoch}.snapshot`
 
 function parseName(name: string): Position | undefined {
   const match = /^(\d{20})-(-?\d+)\.snapshot$/.exec(name)

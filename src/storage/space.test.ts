@@ -9,8 +9,7 @@ const OPTIONS = {
   priorityOf: (folder: string) => folder.slice(0, folder.indexOf('.')) as LogPriority,
 }
 
-const isFull = (error: unknown): boolean =>
-  error instanceof StoreError && error.code === 'storage-full'
+const isFull = (error: unknown): boolean => error instanceof StoreError && error.code === 'storage-full'
 
 async function opened(): Promise<{ readonly world: World; readonly store: Store }> {
   const world = new World()

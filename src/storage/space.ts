@@ -53,8 +53,7 @@ export interface FileSystemSpace {
 export async function measureSpace(disk: Disk, options: StoreOptions): Promise<FileSystemSpace> {
   const { directory, freeBytesMin } = options
   const freeBytes = await disk.freeBytes(directory)
-  if (freeBytes * RESERVE_SHARE_MAX >= freeBytesMin)
-    return { freeBytes, reserveBytes: freeBytesMin }
+  if (freeBytes * RESERVE_SHARE_MAX >= freeBytesMin) return { freeBytes, reserveBytes: freeBytesMin }
   const sizeBytes = await disk.sizeBytes(directory)
   return { freeBytes, reserveBytes: Math.min(freeBytesMin, sizeBytes * RESERVE_SHARE_MAX) }
 }
@@ -114,9 +113,7 @@ export class Space {
   /** Above so many dirty bytes, appends wait. Very many logs get more, or each fsync of a segment would free only a few kilobytes. */
   get backpressureBytes(): number {
     const { options, logs } = this.#deps
-    return (
-      options.dirtyBytesMax * Math.min(Math.max(1, logs.size / MANY_LOGS.from), MANY_LOGS.factorMax)
-    )
+    return options.dirtyBytesMax * Math.min(Math.max(1, logs.size / MANY_LOGS.from), MANY_LOGS.factorMax)
   }
 
   /**
@@ -230,20 +227,13 @@ export class Space {
     const { options, slots } = this.#deps
     const wanted = this.#queuedBytes + bytes
     const isProduced = priority === 'records' && origin === 'new'
-    const queuedBytesMax = Math.min(
-      options.queuedBytesMax,
-      isProduced ? this.#unseenBytesMax : Infinity,
-    )
+    const queuedBytesMax = Math.min(options.queuedBytesMax, isProduced ? this.#unseenBytesMax : Infinity)
     if (wanted > queuedBytesMax && this.#queuedBytes > 0 && bytes > 0 && priority !== 'metadata') {
       return `${this.#queuedBytes} bytes are already waiting to be written`
     }
     // Unlike the bound above, this one includes each append's overhead, and holds however the tails came to exceed their own.
     const { heldBytes } = this.#deps.cache
-    if (
-      heldBytes > this.backpressureBytes + options.queuedBytesMax &&
-      bytes > 0 &&
-      priority !== 'metadata'
-    ) {
+    if (heldBytes > this.backpressureBytes + options.queuedBytesMax && bytes > 0 && priority !== 'metadata') {
       return `${heldBytes} bytes in memory are already waiting to be written to segments`
     }
     const isOpen = isProduced ? !this.full : !this.#isExhausted
@@ -266,13 +256,10 @@ export class Space {
 
   #becomeFull(fields: LogFields): void {
     if (this.full) return
-    this.#deps.logger.error(
-      'the disk is full: produce requests are rejected until space is freed',
-      {
-        event: 'disk',
-        ...fields,
-      },
-    )
+    this.#deps.logger.error('the disk is full: produce requests are rejected until space is freed', {
+      event: 'disk',
+      ...fields,
+    })
     this.#probes = 0
     this.#schedule()
   }

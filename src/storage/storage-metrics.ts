@@ -53,36 +53,22 @@ export class JournalMetrics {
 }
 
 /** Undefined where nothing is counted. */
-export function journalMetrics(
-  { metrics }: Pick<StoreOptions, 'metrics'>,
-  clock: Clock,
-): JournalMetrics | undefined {
+export function journalMetrics({ metrics }: Pick<StoreOptions, 'metrics'>, clock: Clock): JournalMetrics | undefined {
   return metrics === undefined ? undefined : new JournalMetrics(metrics, clock)
 }
 
 /** `recoveryMs`: how long it took to find out what the data directory holds. */
 export function declareStoreMetrics(metrics: Metrics, store: Store, recoveryMs: number): void {
-  const read = (name: string, help: string, value: () => number): void =>
-    metrics.read('gauge', { name, help }, value)
+  const read = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
   read(
     'chronik_journal_bytes',
     'Total size of the files of the journal (the write-ahead log)',
     () => store.stats().journalBytes,
   )
-  read(
-    'chronik_recovery_duration_seconds',
-    'Duration of log recovery at startup',
-    () => recoveryMs / 1000,
-  )
-  read(
-    'chronik_tail_cache_bytes',
-    'Memory used to cache the newest records',
-    () => store.stats().tailCacheBytes,
-  )
-  read(
-    'chronik_storage_full',
-    'Whether producers are refused because the disk is full (1) or not (0)',
-    () => (store.full ? 1 : 0),
+  read('chronik_recovery_duration_seconds', 'Duration of log recovery at startup', () => recoveryMs / 1000)
+  read('chronik_tail_cache_bytes', 'Memory used to cache the newest records', () => store.stats().tailCacheBytes)
+  read('chronik_storage_full', 'Whether producers are refused because the disk is full (1) or not (0)', () =>
+    store.full ? 1 : 0,
   )
   metrics.readEach(
     'gauge',

@@ -62,15 +62,12 @@ async function setAside(env: StoreEnv, directory: string, damage?: string): Prom
   await disk.syncDirectory(directory)
   await formatEmpty(disk, directory)
   await writeStage(env, directory, 'begun')
-  env.log.error(
-    'the journal is damaged: this node discards its replicas and fetches them again from the other nodes',
-    {
-      event: 'damage',
-      directory,
-      setAside: aside,
-      ...(damage === undefined ? {} : { damage }),
-    },
-  )
+  env.log.error('the journal is damaged: this node discards its replicas and fetches them again from the other nodes', {
+    event: 'damage',
+    directory,
+    setAside: aside,
+    ...(damage === undefined ? {} : { damage }),
+  })
 }
 
 async function readStage({ disk }: StoreEnv, directory: string): Promise<Stage | undefined> {

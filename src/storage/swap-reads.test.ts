@@ -21,15 +21,12 @@ test('a search that opens the new file before its swap is through reports no dam
   log.onDamage((damage) => heard.push(damage))
   const [first, second] = log.segments()
   assert.ok(first !== undefined && second !== undefined)
-  const rewriter = await world.do(
-    log.rewriteSegments({ from: first.baseOffset, to: first.endOffset }),
-  )
+  const rewriter = await world.do(log.rewriteSegments({ from: first.baseOffset, to: first.endOffset }))
   assert.ok(rewriter !== undefined)
   const filler = fillerBatch(asOffset(0), asOffset(first.endOffset - 1), asLeaderEpoch(1))
   await world.do(rewriter.write(filler))
   // Another file is the one that is open.
-  const read = (from: number) =>
-    (async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))()
+  const read = (from: number) => (async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))()
   await world.do(read(second.baseOffset))
   const { disk } = world
   disk.holds = ({ operation, path }) => operation === 'open' && path === FILE

@@ -156,5 +156,4 @@ export class TailCache {
   }
 }
 
-const largeBytesOf = ({ memory }: TailChunk): number =>
-  memory.length > SHARED_BYTES_MAX ? memory.length : 0
+const largeBytesOf = ({ memory }: TailChunk): number => (memory.length > SHARED_BYTES_MAX ? memory.length : 0)

@@ -10,9 +10,7 @@ export function stricterTombstone(
 ): StoredHardState | undefined {
   if (stored === undefined || given === undefined) return stored ?? given
   const term = Math.max(stored.term, given.term)
-  const votedFor = [stored, given].find(
-    (state) => state.term === term && state.votedFor !== undefined,
-  )?.votedFor
+  const votedFor = [stored, given].find((state) => state.term === term && state.votedFor !== undefined)?.votedFor
   const floor = higher(stored.floor, given.floor)
   const state = { term, votedFor, suspect: stored.suspect || given.suspect }
   return floor === undefined ? state : { ...state, floor }

@@ -12,8 +12,7 @@ import { SMALL_LOG, SMALL_STORE, testBatch } from './testing/batches.ts'
 test('a segment file is cut where its log is', async () => {
   const simulation = new Simulation(2)
   const env = simulation.host('node').boot()
-  const settle = <T>(promise: Promise<T>): Promise<T> =>
-    simulation.settle(promise, { withinMs: 60_000 })
+  const settle = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })
   const store = await settle(openStore(env, { ...SMALL_STORE, directory: '/data' }))
   const log = store.create(asLogId('a'), { directory: 'a', config: SMALL_LOG })
   log.startEpoch(asLeaderEpoch(1))

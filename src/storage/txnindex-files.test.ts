@@ -20,9 +20,7 @@ const update = (base: number) => ({
 test('the checkpoint survives a power cut but not an install, and the files go with their log', async () => {
   const world = new World()
   const names = () =>
-    world.host.files
-      .files()
-      .flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
+    world.host.files.files().flatMap(({ path }) => (path.includes('txnindex') ? [path.split('/').at(-1)] : []))
   const first = await world.open()
   await world.do(first.raiseLevel(Level.TRANSACTIONS))
   append(create(first))
@@ -76,9 +74,7 @@ test('a repair deletes the checkpoint', async () => {
   const sent = Array.from({ length: 3 }, () => append(created, SMALL_STORE.directBytesMin + 500))
   await world.do(created.txnIndex.save(update(1)))
   await world.do(first.close())
-  const file = await world.do(
-    world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'),
-  )
+  const file = await world.do(world.env.disk.open('/data/logs/a.1/00000000000000000000.log', 'write'))
   await world.do(file.write([new Uint8Array(100)], sent[0]!.length + 500))
   await world.do(file.close())
   const log = found(await world.open({ tailCacheBytes: 1 }))
@@ -97,10 +93,7 @@ test('a marker is accepted when producers are refused for lack of space', async 
   await assert.rejects(async () => {
     for (;;) await world.do(Promise.resolve(append(log, 5000)).then(() => log.settled()))
   }, /disk is full/)
-  const marker = buildMarker(
-    { producerId: 1, producerEpoch: 0, committed: false, coordinatorEpoch: 1 },
-    1000,
-  )
+  const marker = buildMarker({ producerId: 1, producerEpoch: 0, committed: false, coordinatorEpoch: 1 }, 1000)
   assert.throws(() => append(log, 1), /disk is full/)
   log.append(marker, stampBatches(marker, log.end.offset, log.end.epoch))
   await world.do(log.settled())

@@ -17,8 +17,7 @@ const OPTIONS: Partial<OpenStoreOptions> = {
   priorityOf: (folder) => (folder.startsWith('metadata') ? 'metadata' : 'records'),
 }
 
-const isSegmentSync = ({ operation, path }: DiskCall): boolean =>
-  operation === 'sync' && path.endsWith('.log')
+const isSegmentSync = ({ operation, path }: DiskCall): boolean => operation === 'sync' && path.endsWith('.log')
 
 async function opened(count: number, options: Partial<OpenStoreOptions> = {}) {
   const world = new World()
@@ -50,10 +49,7 @@ test('above the limit, appends wait for writebacks, but votes and metadata do no
   append(metadata)
   append(other)
   await world.pass(100)
-  assert.deepEqual(
-    [log.durableHardState.term, metadata.durable.offset, other.durable.offset],
-    [5, 1, 0],
-  )
+  assert.deepEqual([log.durableHardState.term, metadata.durable.offset, other.durable.offset], [5, 1, 0])
   world.disk.release()
   await world.pass(1000)
   assert.equal(other.durable.offset, 1)
@@ -122,10 +118,7 @@ test('an append during a writeback does not cause a second one', async () => {
 })
 
 test('logs that fill at the same rate are not written back together', async () => {
-  const { world, logs, writebacks } = await opened(8, {
-    writebackBytes: 16 * KIB,
-    dirtyBytesMax: 1 << 20,
-  })
+  const { world, logs, writebacks } = await opened(8, { writebackBytes: 16 * KIB, dirtyBytesMax: 1 << 20 })
   while (writebacks() < logs.length) {
     const before = writebacks()
     for (const log of logs) append(log, 400)
@@ -135,10 +128,7 @@ test('logs that fill at the same rate are not written back together', async () =
 })
 
 test('many logs that fall idle together are written back over several intervals', async () => {
-  const { world, logs, writebacks } = await opened(80, {
-    idleWritebackMs: 10_000,
-    groupBytesMax: 1 << 20,
-  })
+  const { world, logs, writebacks } = await opened(80, { idleWritebackMs: 10_000, groupBytesMax: 1 << 20 })
   for (const log of logs) append(log)
   await world.pass(19_000)
   assert.equal(writebacks(), 64)

@@ -25,10 +25,7 @@ test('a search finds exactly the transactions that overlap a range', () => {
     const expected = all
       .filter(({ firstOffset, lastOffset }) => lastOffset >= from && firstOffset < to)
       .toSorted((a, b) => a.lastOffset - b.lastOffset)
-    assert.deepEqual(
-      abortedBetween(encodeAbortedIndex(all), asOffset(from), asOffset(to)),
-      expected,
-    )
+    assert.deepEqual(abortedBetween(encodeAbortedIndex(all), asOffset(from), asOffset(to)), expected)
   })
   fc.assert(property, { numRuns: 300 })
 })
@@ -44,8 +41,7 @@ function tiered() {
     world.log.append({ records: 10, valueBytes: 10, timestampMs: 1 })
     world.log.copy(overlapping)
   }
-  const abortedIn = (from: number, to: number) =>
-    world.do(world.older.abortedIn(asOffset(from), asOffset(to)))
+  const abortedIn = (from: number, to: number) => world.do(world.older.abortedIn(asOffset(from), asOffset(to)))
   const verifiedUpTo = () => world.do(world.older.verifiedUpTo(asOffset(0), asOffset(30)))
   return { world, abortedIn, verifiedUpTo }
 }

@@ -80,9 +80,7 @@ export class CacheFiles {
 
   /** It takes something, now or soon. */
   get isWorking(): boolean {
-    return (
-      this.#isEmptied && this.#pause === undefined && !this.#closed && this.#options.bytesMax > 0
-    )
+    return this.#isEmptied && this.#pause === undefined && !this.#closed && this.#options.bytesMax > 0
   }
 
   /** Only while it `takes`. Never rejects; what there is no room for is not kept. */

@@ -13,10 +13,7 @@ import { type Bucket, objectsOfTopic } from './orphans.ts'
 export type DeletedTiers = readonly (readonly [LogId, TierState])[]
 
 /** By topic id, of topics that don't exist any more. */
-export async function deletedTopics(
-  metadata: TierMetadata,
-  turns: Turns,
-): Promise<ReadonlyMap<string, DeletedTiers>> {
+export async function deletedTopics(metadata: TierMetadata, turns: Turns): Promise<ReadonlyMap<string, DeletedTiers>> {
   const deleted = new Map<string, [LogId, TierState][]>()
   for await (const [log, state] of turns.each(metadata.tiers)) {
     const { topicId } = tieredPartitionOf(log)
@@ -51,16 +48,11 @@ export async function cleanDeletedTopic(
   }
   await deleteObjects(store, last)
   await Promise.all(
-    tiers.map(([log, { epoch, manifest }]) =>
-      metadata.change({ log, epoch, before: manifest, to: null }),
-    ),
+    tiers.map(([log, { epoch, manifest }]) => metadata.change({ log, epoch, before: manifest, to: null })),
   )
 }
 
-export async function deleteObjects(
-  store: Bucket['store'],
-  objects: readonly ListedObject[],
-): Promise<void> {
+export async function deleteObjects(store: Bucket['store'], objects: readonly ListedObject[]): Promise<void> {
   for (let from = 0; from < objects.length; from += PAGE_OBJECTS) {
     await store.delete(objects.slice(from, from + PAGE_OBJECTS).map(({ name }) => name))
   }

@@ -28,8 +28,7 @@ export async function endTier(
   if (state.endedAt === undefined) {
     const to = { ...state, endedAt: asOffset(log.localStart) }
     const { manifest: before } = state
-    if ((await metadata.change({ log: log.id, epoch: log.role.epoch, before, to })) !== 'done')
-      return
+    if ((await metadata.change({ log: log.id, epoch: log.role.epoch, before, to })) !== 'done') return
   }
   // Another leader may have been first.
   const endedAt = metadata.tiers.get(log.id)?.endedAt

@@ -47,34 +47,18 @@ export class CleanMetrics {
 }
 
 function declareSizes(metrics: Metrics, tiers: MeasuredTiers): void {
-  const each = (
-    name: string,
-    help: string,
-    valueOf: (replica: MeasuredReplica, state: TierState) => number,
-  ): void => {
+  const each = (name: string, help: string, valueOf: (replica: MeasuredReplica, state: TierState) => number): void => {
     const definition = { name: `chronik_remote_${name}`, help, labels: ['topic'] }
     metrics.readEach('gauge', definition, () => byTopic(tiers, valueOf))
   }
-  each(
-    'log_size_bytes',
-    'Bytes in tiered storage, for the partitions that this node leads',
-    (_, { bytes }) => bytes,
-  )
+  each('log_size_bytes', 'Bytes in tiered storage, for the partitions that this node leads', (_, { bytes }) => bytes)
   each(
     'log_segments',
     'Segments in tiered storage, for the partitions that this node leads',
     (_, { segments }) => segments,
   )
-  each(
-    'local_bytes',
-    'Local bytes of tiered partitions that this node leads',
-    ({ log }) => log.bytes,
-  )
-  each(
-    'local_segments',
-    'Local segments of tiered partitions that this node leads',
-    ({ log }) => log.segments().length,
-  )
+  each('local_bytes', 'Local bytes of tiered partitions that this node leads', ({ log }) => log.bytes)
+  each('local_segments', 'Local segments of tiered partitions that this node leads', ({ log }) => log.segments().length)
 }
 
 function* byTopic(

@@ -52,8 +52,7 @@ function fixture() {
   const metrics = new Metrics()
   const replica = new Replica()
   const lines: string[] = []
-  const write = (message: string, fields?: LogFields) =>
-    void lines.push(`${message} ${JSON.stringify(fields)}`)
+  const write = (message: string, fields?: LogFields) => void lines.push(`${message} ${JSON.stringify(fields)}`)
   const log: Logger = { debug: write, info: write, warn: write, error: write, child: () => log }
   let made = 0
   const random = {

@@ -13,13 +13,7 @@ import { endTier } from './clean-disabled.ts'
 import { takeTier } from './clean-epoch.ts'
 import type { TierMetadata } from './clean-metadata.ts'
 import { CleanMetrics } from './clean-metrics.ts'
-import {
-  type FoundOrphans,
-  type Inspect,
-  OrphanCheck,
-  type OrphanPage,
-  TOPICS_LEFT,
-} from './orphan-check.ts'
+import { type FoundOrphans, type Inspect, OrphanCheck, type OrphanPage, TOPICS_LEFT } from './orphan-check.ts'
 import { orphansOf } from './orphans.ts'
 import type { TierLists } from './tier-list.ts'
 import { TIER_PACE, type TierPace } from './tier-pace.ts'
@@ -32,10 +26,7 @@ const FIRST_CHECK = 1 / 4
 export interface TieredReplica {
   readonly topic: string
   readonly config: TopicConfigs
-  readonly log: Pick<
-    ReplicatedLog,
-    'bytes' | 'id' | 'localStart' | 'logStart' | 'role' | 'segments'
-  >
+  readonly log: Pick<ReplicatedLog, 'bytes' | 'id' | 'localStart' | 'logStart' | 'role' | 'segments'>
   deleteRecords(offset: number): Promise<unknown>
 }
 
@@ -117,10 +108,7 @@ export class TierCleaner {
     await this.#attempt(async () => {
       let after: string | undefined
       do {
-        const page = await this.#check.some(
-          { ...options, sparesTopics: true },
-          after ?? TOPICS_LEFT,
-        )
+        const page = await this.#check.some({ ...options, sparesTopics: true }, after ?? TOPICS_LEFT)
         this.#tell(page)
         after = page.next
       } while (after !== undefined)
@@ -149,9 +137,7 @@ export class TierCleaner {
     if (count === 0) return
     this.#metrics.count(found, true)
     const first = objects[0]?.name
-    this.#options.env.log.info('deleted orphaned objects from the bucket', {
-      ...{ count, bytes, first },
-    })
+    this.#options.env.log.info('deleted orphaned objects from the bucket', { ...{ count, bytes, first } })
   }
 
   /** One that fails does not keep the others from it. */
@@ -162,9 +148,7 @@ export class TierCleaner {
     } catch (error) {
       if (!(error instanceof ObjectStoreError) || this.#closed) throw error
       this.#metrics.failed.add()
-      this.#failures.warn('cleanup of the bucket failed; retrying', {
-        error: error.message,
-      })
+      this.#failures.warn('cleanup of the bucket failed; retrying', { error: error.message })
     }
   }
 

@@ -44,9 +44,7 @@ export class CopyMetrics {
       help: 'Objects that were missing or damaged in the bucket, and that this node uploaded again from its disk',
     })
     const lag = (name: string, help: string, value: (lag: CopyLag) => number): void => {
-      metrics.readEach('gauge', { name, help, labels: ['topic'] }, () =>
-        byTopic(readings.lags(), value),
-      )
+      metrics.readEach('gauge', { name, help, labels: ['topic'] }, () => byTopic(readings.lags(), value))
     }
     lag(
       'chronik_remote_copy_lag_bytes',

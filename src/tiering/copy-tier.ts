@@ -239,10 +239,7 @@ export class TierWriter {
   }
 
   #isStartLate(): boolean {
-    return (
-      this.#options.env.clock.monotonicMs() - this.#manifests.changedMs >
-      this.#options.times.startMs
-    )
+    return this.#options.env.clock.monotonicMs() - this.#manifests.changedMs > this.#options.times.startMs
   }
 
   /** As manifests name it. */
@@ -361,20 +358,13 @@ export class TierWriter {
   }
 
   /** `replaced` becomes garbage. */
-  async #bringIntoForce(
-    replaced: ManifestInForce | undefined,
-    draft: Manifest,
-    lost?: LostRecords,
-  ): Promise<boolean> {
+  async #bringIntoForce(replaced: ManifestInForce | undefined, draft: Manifest, lost?: LostRecords): Promise<boolean> {
     // A manifest gives up only offsets below the log start that a majority holds. What `#cut` leaves out is set aside, not replaced.
     const before = replaced?.list.manifest
     if (before !== undefined && before.pages.length + before.segments.length > 0) {
       const keptFrom = Math.max(before.start, this.#heldStart.offset)
       assert(draft.start <= keptFrom, () => `${this.name}: the tier would start above ${keptFrom}`)
-      assert(
-        draft.end.offset >= before.end.offset,
-        () => `${this.name}: the tier would end earlier`,
-      )
+      assert(draft.end.offset >= before.end.offset, () => `${this.name}: the tier would end earlier`)
     }
     await this.#manifests.write(draft, { replaced, lost, copied: this.#copied })
     // From here on they share the fate of the change.

@@ -37,12 +37,7 @@ class CopyingNode {
   isBusy = false
   readonly #segmentBytes: number
 
-  constructor({
-    partitions = 1,
-    segmentBytes = 1000,
-    copies = true,
-    ...options
-  }: NodeOptions = {}) {
+  constructor({ partitions = 1, segmentBytes = 1000, copies = true, ...options }: NodeOptions = {}) {
     this.copies = copies
     this.#segmentBytes = segmentBytes
     this.groups = Array.from(
@@ -79,8 +74,7 @@ class CopyingNode {
   }
 
   *#partitions(): Iterable<CopiedPartition> {
-    for (const { leader } of this.groups)
-      yield { topic: 't', log: leader, transactions: leader, copies: this.copies }
+    for (const { leader } of this.groups) yield { topic: 't', log: leader, transactions: leader, copies: this.copies }
   }
 }
 
@@ -250,10 +244,7 @@ test('where somebody emptied the bucket, copying begins anew once the log start 
   node.copies = true
   await node.time.advance(100_000)
   assert.equal(node.copied(), 3)
-  assert.deepEqual(
-    [node.register.inForce(leader.id)?.start, node.register.inForce(leader.id)?.end.offset],
-    [end, 8],
-  )
+  assert.deepEqual([node.register.inForce(leader.id)?.start, node.register.inForce(leader.id)?.end.offset], [end, 8])
   await node.copying.close()
 })
 

@@ -101,8 +101,7 @@ export class Copying {
       store,
       lists,
       register,
-      replicaOf: (id) =>
-        [...options.partitions()].find(({ log, copies }) => copies && log.id === id),
+      replicaOf: (id) => [...options.partitions()].find(({ log, copies }) => copies && log.id === id),
       pace: (bytes) => this.#budget.take(bytes),
       onRepaired: () => this.#metrics.repairedObjects.add(),
     })
@@ -114,9 +113,7 @@ export class Copying {
       pace: this.#pace,
       onDeleted: (objects) => this.#metrics.deletedObjects.add(objects),
       onFailed: (error) => {
-        env.log.error('a deletion from the bucket failed; retrying', {
-          error: textOf(error),
-        })
+        env.log.error('a deletion from the bucket failed; retrying', { error: textOf(error) })
       },
     })
   }
@@ -324,8 +321,7 @@ const isExpected = (error: unknown): boolean =>
   error instanceof Unsettled ||
   error instanceof Overtaken
 
-const isCorrupt = (error: unknown): boolean =>
-  error instanceof ObjectStoreError && error.code === 'corrupt'
+const isCorrupt = (error: unknown): boolean => error instanceof ObjectStoreError && error.code === 'corrupt'
 
 function textOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)

@@ -46,10 +46,7 @@ export async function damageOf(
   if (damage.objects.length === 0) return damage
   // The leader may have replaced the manifest since, and deleted what expired.
   if (!(await metadata.catchUp())) {
-    throw new ObjectStoreError(
-      'unavailable',
-      'objects in tiered storage cannot be checked without a controller',
-    )
+    throw new ObjectStoreError('unavailable', 'objects in tiered storage cannot be checked without a controller')
   }
   const now = metadata.tiers.get(log)
   if (now === undefined) return NO_DAMAGE

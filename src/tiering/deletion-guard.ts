@@ -49,8 +49,7 @@ export class DeletionGuard {
     // Nothing was committed: these are failed uploads, or what a deleted topic left after its tier was dropped.
     if (manifest === undefined) return true
     if ((await objectProblem(store, { name: manifest })) === undefined) {
-      if (metadata.hasTopic(tieredPartitionOf(log).topicId))
-        await this.#assertUnlisted(manifest, names)
+      if (metadata.hasTopic(tieredPartitionOf(log).topicId)) await this.#assertUnlisted(manifest, names)
       return true
     }
     if (!(await metadata.catchUp())) {

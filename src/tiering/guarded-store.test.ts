@@ -13,8 +13,7 @@ import { MemoryObjects } from './testing/memory-objects.ts'
 import { TierLists } from './tier-list.ts'
 
 const TOPIC = 'A'.repeat(22)
-const named = (what: string, type: string): string =>
-  `topics/${TOPIC}/0/${what}-1-${'0'.repeat(16)}.${type}`
+const named = (what: string, type: string): string => `topics/${TOPIC}/0/${what}-1-${'0'.repeat(16)}.${type}`
 const [LISTED, EXPIRED] = [named('5'.padStart(20, '0'), 'log'), named('0'.repeat(20), 'log')]
 const MANIFEST = named('manifest', 'json')
 
@@ -23,9 +22,7 @@ function guarded() {
   const manifest = { pages: [], setAside: [], segments: [{ from: 5, to: 9, records: LISTED }] }
   const deletions = new DeletionGuard({
     store: memory,
-    lists: {
-      open: () => Promise.resolve(new TierLists(memory).of(manifest as unknown as Manifest)),
-    },
+    lists: { open: () => Promise.resolve(new TierLists(memory).of(manifest as unknown as Manifest)) },
     metadata: {
       tiers: new Map([[asLogId(`${TOPIC}-0`), { manifest: MANIFEST } as TierState]]),
       hasTopic: () => true,
@@ -60,8 +57,7 @@ test('an upload fails unless the store returns its last bytes at the right place
 
 test('nothing is deleted that the committed manifest lists, or that is no object of a partition', async () => {
   const { memory, store } = guarded()
-  for (const name of [MANIFEST, LISTED, EXPIRED, 'notes.txt'])
-    memory.objects.set(name, Uint8Array.of(1))
+  for (const name of [MANIFEST, LISTED, EXPIRED, 'notes.txt']) memory.objects.set(name, Uint8Array.of(1))
   for (const name of [MANIFEST, LISTED, 'notes.txt']) {
     await assert.rejects(store.delete([EXPIRED, name]), { name: 'AssertionError' })
   }

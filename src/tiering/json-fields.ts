@@ -43,15 +43,11 @@ export class JsonFields {
   }
 
   objects<T>(name: string, read: (fields: JsonFields) => T): T[] {
-    return this.#list(name).map((item, i) =>
-      read(new JsonFields(item, `${this.#path(name)}[${i}]`)),
-    )
+    return this.#list(name).map((item, i) => read(new JsonFields(item, `${this.#path(name)}[${i}]`)))
   }
 
   texts(name: string): string[] {
-    return this.#list(name).map((item) =>
-      typeof item === 'string' ? item : this.#wrong(name, 'a list of texts'),
-    )
+    return this.#list(name).map((item) => (typeof item === 'string' ? item : this.#wrong(name, 'a list of texts')))
   }
 
   #list(name: string): readonly unknown[] {

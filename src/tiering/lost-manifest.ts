@@ -14,10 +14,7 @@ import type { TierList } from './tier-list.ts'
 
 /** The newest one of which everything is there. Fails with ObjectStoreError. */
 export async function newestWhole(
-  {
-    store,
-    lists,
-  }: { readonly store: Pick<Bucket['store'], 'list'>; readonly lists: Bucket['lists'] },
+  { store, lists }: { readonly store: Pick<Bucket['store'], 'list'>; readonly lists: Bucket['lists'] },
   log: LogId,
 ): Promise<Manifest | undefined> {
   const there = new Set<string>()

@@ -93,10 +93,7 @@ test('a single changed character is noticed', () => {
       `character ${at}`,
     )
   }
-  assert.throws(
-    () => decodeManifest(bytes.subarray(0, 100), NAME),
-    refusal('corrupt', /not valid JSON/),
-  )
+  assert.throws(() => decodeManifest(bytes.subarray(0, 100), NAME), refusal('corrupt', /not valid JSON/))
   assert.throws(() => decodePage(bytes, NAME), refusal('corrupt', /not a chronik-manifest-page/))
 })
 
@@ -113,10 +110,7 @@ test('what no partition can have is not written', () => {
     [tieredManifest([first, tieredSegment(11, 20)]), /11 comes after 10/],
     [tieredManifest([first, second], { start: asOffset(21) }), /start offset 21/],
     [tieredManifest([second], { start: asOffset(5) }), /start offset 5/],
-    [
-      tieredManifest([first], { end: { epoch: asLeaderEpoch(1), offset: asOffset(11) } }),
-      /end offset 11 is not/,
-    ],
+    [tieredManifest([first], { end: { epoch: asLeaderEpoch(1), offset: asOffset(11) } }), /end offset 11 is not/],
     [tieredManifest([first], { epochs: [] }), /epoch 1 is not its last epoch/],
     [tieredManifest([first], { garbage: ['topics/other/0/page.json'] }), /is not a file in/],
   ]

@@ -90,12 +90,7 @@ function encode(format: ObjectFormat, fields: Readonly<Record<string, unknown>>)
   return UTF8.encode(`${text},\n  "crc32c": "${crc32cHex(UTF8.encode(text))}"\n}\n`)
 }
 
-function decode<T>(
-  bytes: Uint8Array,
-  name: string,
-  format: ObjectFormat,
-  read: (fields: JsonFields) => T,
-): T {
+function decode<T>(bytes: Uint8Array, name: string, format: ObjectFormat, read: (fields: JsonFields) => T): T {
   const text = new TextDecoder().decode(bytes)
   return readJsonObject(text, name, format, (fields) => {
     const said = CHECKSUM.exec(text)
@@ -170,8 +165,7 @@ function problemOf(manifest: Manifest): string | undefined {
   if (first === undefined ? start !== end.offset : first.from > start || first.to <= start) {
     return `its start offset ${start} is not in its first segment`
   }
-  if ((all.at(-1)?.to ?? start) !== end.offset)
-    return `its end offset ${end.offset} is not the end of its last segment`
+  if ((all.at(-1)?.to ?? start) !== end.offset) return `its end offset ${end.offset} is not the end of its last segment`
   for (const [i, { epoch, start: from }] of epochs.entries()) {
     const before = epochs[i - 1]
     if (before !== undefined && (before.epoch >= epoch || before.start > from)) {

@@ -304,8 +304,7 @@ export class ObjectCache {
         if (this.#excess(bytes) <= 0) return
         if (kept.isBeingSaved) continue
         const isSpent = all === this.#spent
-        const mayBeSaved =
-          files.takes && !files.has(key) && (!isSpent || nowMs >= this.#spentFromMs)
+        const mayBeSaved = files.takes && !files.has(key) && (!isSpent || nowMs >= this.#spentFromMs)
         if (mayBeSaved) this.#save(key, kept)
         // What is still to be read waits for the disk rather than to be fetched again.
         else if (isSpent || files.has(key) || !files.isWorking) this.#drop(key, kept)

@@ -171,8 +171,7 @@ test('a topic that the metadata may have lost goes only where somebody says so',
   const { store, check, names } = fixture()
   const leader = new Leader(store, 1, { topicId: OTHER_TOPIC, partition: 0 })
   const late = leader.segment(0)
-  const remove = async (sparesTopics: boolean) =>
-    (await check.some({ remove: true, sparesTopics }, TOPICS_LEFT)).count
+  const remove = async (sparesTopics: boolean) => (await check.some({ remove: true, sparesTopics }, TOPICS_LEFT)).count
   const manifest = leader.manifest([])
   assert.equal(await remove(true), 0)
   store.objects.delete(manifest)

@@ -91,11 +91,7 @@ export interface GoneTopics {
  * Topics that have a folder in the bucket, after `after`, and don't exist. A topic is created before anything of it is in the bucket, so
  * one that this node does not know after it has caught up was deleted.
  */
-export async function goneTopics(
-  store: Bucket['store'],
-  known: KnownTopics,
-  after?: string,
-): Promise<GoneTopics> {
+export async function goneTopics(store: Bucket['store'], known: KnownTopics, after?: string): Promise<GoneTopics> {
   const unknown = new Set<string>()
   let next = after
   for (let lists = 0; lists < LISTS_MAX; lists++) {

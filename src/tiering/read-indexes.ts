@@ -59,8 +59,7 @@ export class TieredIndex {
   /** Entries name the last offset of a batch, and the batch's position. */
   #startAt(relative: number): ScanStart {
     const offsets = this.#offsets
-    const i =
-      entriesBefore(offsets, OFFSET_ENTRY_BYTES, (at) => int32At(offsets, at) <= relative) - 1
+    const i = entriesBefore(offsets, OFFSET_ENTRY_BYTES, (at) => int32At(offsets, at) <= relative) - 1
     if (i < 0) return { position: 0 }
     const at = i * OFFSET_ENTRY_BYTES
     return { position: int32At(offsets, at + 4), lastOffset: this.#base + int32At(offsets, at) }
@@ -68,11 +67,7 @@ export class TieredIndex {
 }
 
 /** How many entries there are at the beginning for which `isBefore` is true. */
-function entriesBefore(
-  { length }: Uint8Array,
-  entryBytes: number,
-  isBefore: (at: number) => boolean,
-): number {
+function entriesBefore({ length }: Uint8Array, entryBytes: number, isBefore: (at: number) => boolean): number {
   let low = 0
   let high = Math.floor(length / entryBytes)
   while (low < high) {

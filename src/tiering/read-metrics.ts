@@ -28,15 +28,9 @@ export class TierReadMetrics {
       'chronik_remote_read_requests_total',
       'Byte ranges fetched from the object store for consumers, including read-ahead',
     )
-    this.#bytes = counter(
-      'chronik_remote_read_bytes_total',
-      'Bytes fetched from the object store for consumers',
-    )
+    this.#bytes = counter('chronik_remote_read_bytes_total', 'Bytes fetched from the object store for consumers')
     this.#waits = metrics.histogram(
-      {
-        name: 'chronik_remote_read_wait_duration_seconds',
-        help: 'Time that tiered reads waited for the object store',
-      },
+      { name: 'chronik_remote_read_wait_duration_seconds', help: 'Time that tiered reads waited for the object store' },
       SECONDS,
     )
   }

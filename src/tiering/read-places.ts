@@ -41,13 +41,7 @@ export class ReadPlaces {
 
   /** Of somebody who was nowhere before. */
   begin(segment: TieredSegment, start: ScanStart): ReadPlace {
-    return {
-      segment,
-      start,
-      ahead: 0,
-      reader: `${this.#log}/${this.#readers++}`,
-      before: undefined,
-    }
+    return { segment, start, ahead: 0, reader: `${this.#log}/${this.#readers++}`, before: undefined }
   }
 
   clear(): void {
@@ -74,9 +68,7 @@ export class ReadPlaces {
     const next: ReadPlace = {
       segment: isAtEnd ? undefined : segment,
       start: { position: isAtEnd ? 0 : hint.position, baseOffset: offset },
-      ahead: hasWaited
-        ? Math.min(AHEAD_MAX, Math.max(1, place.ahead * 2))
-        : Math.max(1, place.ahead - 1 / 16),
+      ahead: hasWaited ? Math.min(AHEAD_MAX, Math.max(1, place.ahead * 2)) : Math.max(1, place.ahead - 1 / 16),
       ...{ reader: place.reader, before: from },
     }
     if (place.before !== undefined) this.#places.delete(place.before)

@@ -4,12 +4,7 @@
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
-import {
-  baseOffsetAt,
-  batchesIn,
-  type BatchSummary,
-  summarizeBatch,
-} from '../records/batch-header.ts'
+import { baseOffsetAt, batchesIn, type BatchSummary, summarizeBatch } from '../records/batch-header.ts'
 import { SegmentIndex } from '../storage/segment-index.ts'
 import { INDEX_INTERVAL_BYTES } from './segment-extras.ts'
 
@@ -52,11 +47,7 @@ export class SegmentBody implements ObjectBody {
   #piece: SentPiece
 
   /** `pace` is awaited with what was read, and throws where this has to end. */
-  constructor(
-    log: Pick<ReplicatedLog, 'id' | 'read'>,
-    range: BodyRange,
-    pace: (bytes: number) => Promise<void>,
-  ) {
+  constructor(log: Pick<ReplicatedLog, 'id' | 'read'>, range: BodyRange, pace: (bytes: number) => Promise<void>) {
     this.#log = log
     this.#range = range
     this.#pace = pace
@@ -105,10 +96,7 @@ export class SegmentBody implements ObjectBody {
     this.#take(read.chunks, begin)
   }
 
-  #take(
-    chunks: readonly Uint8Array[],
-    begin: { readonly position: number; readonly from: Offset },
-  ): void {
+  #take(chunks: readonly Uint8Array[], begin: { readonly position: number; readonly from: Offset }): void {
     let position = begin.position
     let expected = position === 0 ? this.#range.from : begin.from
     for (const chunk of chunks) {

@@ -12,20 +12,12 @@ import { decodeExtras, encodeExtras } from './segment-extras.ts'
 const EXTRAS = {
   offsetIndex: Uint8Array.of(0, 0, 0, 7, 0, 1, 0, 0),
   timeIndex: Uint8Array.of(0, 0, 0, 0, 0, 0, 4, 1, 0, 0, 0, 7),
-  producers: {
-    at: { epoch: asLeaderEpoch(2), offset: asOffset(90) },
-    bytes: Uint8Array.of(1, 10, 2, 10, 3),
-  },
+  producers: { at: { epoch: asLeaderEpoch(2), offset: asOffset(90) }, bytes: Uint8Array.of(1, 10, 2, 10, 3) },
   abortedIndex: new Uint8Array(0),
 }
 const FIXTURE = join(import.meta.dirname, 'fixtures', 'segment-v1.extras')
 
-const plain = ({
-  offsetIndex,
-  timeIndex,
-  producers,
-  abortedIndex,
-}: ReturnType<typeof decodeExtras>) => ({
+const plain = ({ offsetIndex, timeIndex, producers, abortedIndex }: ReturnType<typeof decodeExtras>) => ({
   offsetIndex: Uint8Array.from(offsetIndex),
   timeIndex: Uint8Array.from(timeIndex),
   producers: producers && { at: producers.at, bytes: Uint8Array.from(producers.bytes) },

@@ -129,11 +129,7 @@ export class SegmentRepair {
     if (this.#isClosed) return
     const partition = nameOf(replica)
     const message = 'a missing or damaged object could not be uploaded again'
-    if (
-      error instanceof ObjectStoreError ||
-      error instanceof StoreError ||
-      error instanceof LogChanged
-    ) {
+    if (error instanceof ObjectStoreError || error instanceof StoreError || error instanceof LogChanged) {
       this.#quietLog.warn(message, { partition, error: error.message })
     } else {
       const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
@@ -142,8 +138,7 @@ export class SegmentRepair {
   }
 }
 
-const nameOf = ({ topic, log }: LocalReplica): string =>
-  `${topic}-${tieredPartitionOf(log.id).partition}`
+const nameOf = ({ topic, log }: LocalReplica): string => `${topic}-${tieredPartitionOf(log.id).partition}`
 
 const firstOnDisk = ({ localStart, logStart }: CopiedLog): Offset =>
   (localStart > logStart ? localStart : logStart) as Offset
@@ -170,9 +165,7 @@ async function extrasOf(
   const aborted = (await transactions.abortedIn(from, to)).filter((one) => one.firstOffset < to)
   const isFinal = (transactions.lastStableOffset ?? -1) >= to
   if (!isFinal || aborted.length !== (expected?.transactions ?? 0)) {
-    throw new LogChanged(
-      `${log.id}: the aborted transactions below ${to} are not those of the manifest`,
-    )
+    throw new LogChanged(`${log.id}: the aborted transactions below ${to} are not those of the manifest`)
   }
   index.seal()
   const extras = {

@@ -31,8 +31,7 @@ async function filled(aborted: readonly AbortedRange[] = []) {
   const paced = { bytes: 0 }
   const transactions = {
     lastStableOffset: asOffset(Infinity),
-    abortedIn: (from: number, to: number) =>
-      aborted.filter((one) => one.lastOffset >= from && one.firstOffset < to),
+    abortedIn: (from: number, to: number) => aborted.filter((one) => one.lastOffset >= from && one.firstOffset < to),
   }
   const upload = new SegmentUpload({
     log,
@@ -43,8 +42,7 @@ async function filled(aborted: readonly AbortedRange[] = []) {
     pace: async (bytes) => void (paced.bytes += bytes),
     onFailed: (names) => void failed.push(...names),
   })
-  const run = (of: SegmentInfo, from = of.baseOffset, isFirst = false) =>
-    world.do(upload.run({ from, of, isFirst }))
+  const run = (of: SegmentInfo, from = of.baseOffset, isFirst = false) => world.do(upload.run({ from, of, isFirst }))
   return { world, log, store, failed, paced, run, transactions }
 }
 
@@ -69,10 +67,7 @@ test('a segment becomes an object with its records, and one with its indexes and
   assert.equal(copied.firstTimestampMs, second.firstTimestampMs)
 
   const extras = decodeExtras(store.objects.get(copied.extras)!, copied.extras)
-  assert.deepEqual(extras.producers && [extras.producers.at, [...extras.producers.bytes]], [
-    at,
-    [7],
-  ])
+  assert.deepEqual(extras.producers && [extras.producers.at, [...extras.producers.bytes]], [at, [7]])
   const index = [...dumpOffsetIndex(extras.offsetIndex, copied.from)]
   assert.ok(index.length >= 4, `${index.length} entries`)
   for (const entry of index) {
@@ -126,8 +121,7 @@ test('parts that are read again, to be sent once more, are the same and cost not
   const { store, run, log, paced } = await filled()
   const [first] = log.segments()
   const whole = await run(first!)
-  const put = (name: string, body: ObjectBody): Promise<void> =>
-    MemoryObjects.prototype.put.call(store, name, body)
+  const put = (name: string, body: ObjectBody): Promise<void> => MemoryObjects.prototype.put.call(store, name, body)
   store.put = async (name, body) => {
     const end = body.bytes
     const read = async (from: number, to: number) => Buffer.concat(await body.read({ from, to }))

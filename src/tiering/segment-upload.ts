@@ -75,9 +75,7 @@ export class SegmentUpload {
     if ((transactions.lastStableOffset ?? -1) < of.endOffset) {
       throw new LogChanged(`${log.id}: the last stable offset is below ${of.endOffset}`)
     }
-    const lastMarker = all.map((one) => one.lastOffset).toSorted((a, b) => a - b)[
-      abortMarkersMax - 1
-    ]
+    const lastMarker = all.map((one) => one.lastOffset).toSorted((a, b) => a - b)[abortMarkersMax - 1]
     const to = asOffset(Math.min(of.endOffset, (lastMarker ?? Infinity) + 1))
     return { to, aborted: all.filter(({ firstOffset }) => firstOffset < to) }
   }
@@ -89,11 +87,7 @@ export class SegmentUpload {
     return measured(this.#options.log, range, this.#options.pace)
   }
 
-  async #copy(
-    range: BodyRange,
-    aborted: readonly AbortedRange[],
-    isFirst: boolean,
-  ): Promise<TieredSegment> {
+  async #copy(range: BodyRange, aborted: readonly AbortedRange[], isFirst: boolean): Promise<TieredSegment> {
     const { log, store, names, pace, onFailed } = this.#options
     const { records, extras } = names.segment(range.from)
     const body = new SegmentBody(log, range, pace)
@@ -122,8 +116,5 @@ export class SegmentUpload {
 }
 
 export function inMemoryBody(content: Uint8Array): ObjectBody {
-  return {
-    bytes: content.length,
-    read: ({ from, to }) => Promise.resolve([content.subarray(from, to)]),
-  }
+  return { bytes: content.length, read: ({ from, to }) => Promise.resolve([content.subarray(from, to)]) }
 }

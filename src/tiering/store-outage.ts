@@ -22,10 +22,7 @@ export class StoreOutage {
   #failures = 0
   #untilMs = 0
 
-  constructor(
-    env: { readonly clock: Clock; readonly random: Random },
-    pace: Pick<TierPace, 'outageMs'>,
-  ) {
+  constructor(env: { readonly clock: Clock; readonly random: Random }, pace: Pick<TierPace, 'outageMs'>) {
     this.#env = env
     this.#pace = pace
   }
@@ -43,8 +40,7 @@ export class StoreOutage {
   failed(): void {
     if (this.waitMs > 0) return
     this.#failures++
-    this.#untilMs =
-      this.#env.clock.monotonicMs() + pauseMs(this.#failures, this.#pace, this.#env.random)
+    this.#untilMs = this.#env.clock.monotonicMs() + pauseMs(this.#failures, this.#pace, this.#env.random)
   }
 
   worked(): void {

@@ -52,23 +52,12 @@ export function withSegments(
   const last = added.at(-1)
   if (last === undefined) return manifest
   const end = positionAt(epochs, last.to)
-  const later = epochs.entries.filter(
-    ({ epoch }) => epoch > manifest.end.epoch && epoch <= end.epoch,
-  )
-  return {
-    ...manifest,
-    end,
-    epochs: [...manifest.epochs, ...later],
-    segments: [...manifest.segments, ...added],
-  }
+  const later = epochs.entries.filter(({ epoch }) => epoch > manifest.end.epoch && epoch <= end.epoch)
+  return { ...manifest, end, epochs: [...manifest.epochs, ...later], segments: [...manifest.segments, ...added] }
 }
 
 /** Without the segments that the log start has passed, or the oldest `max` of them. Their objects become garbage. */
-export async function withoutOld(
-  list: TierList,
-  log: TieredLogView,
-  max: number,
-): Promise<Manifest> {
+export async function withoutOld(list: TierList, log: TieredLogView, max: number): Promise<Manifest> {
   const { manifest } = list
   if (log.start <= manifest.start) return manifest
   const gone: TieredSegment[] = []
@@ -81,10 +70,7 @@ export async function withoutOld(
     }
     gone.push(segment)
   }
-  assert(
-    start <= log.start && gone.every(({ to }) => to <= start),
-    'an unexpired segment is dropped',
-  )
+  assert(start <= log.start && gone.every(({ to }) => to <= start), 'an unexpired segment is dropped')
   const garbage = [...manifest.garbage, ...gone.flatMap(objectsOfSegment)]
   // One that was set aside has to be readable as long as it is there, and it may have the same pages.
   const isShared = manifest.setAside.length > 0
@@ -106,11 +92,7 @@ export async function withoutOld(
  * For a log that does not hold the manifest's end, and whose start it has followed: what goes on up to the last end of a segment that the
  * log holds. `name`: of the manifest, which is set aside with what the log does not have.
  */
-export async function withoutLost(
-  list: TierList,
-  name: string,
-  log: TieredLogView,
-): Promise<Manifest> {
+export async function withoutLost(list: TierList, name: string, log: TieredLogView): Promise<Manifest> {
   const { manifest } = list
   const setAside = [...manifest.setAside, name]
   const known = new EpochTable(manifest.epochs)
@@ -144,11 +126,7 @@ export function withPage(manifest: Manifest, name: string, count: number): Manif
     bytes: sum(paged),
     maxTimestampMs: paged.reduce((max, one) => Math.max(max, one.maxTimestampMs), -1),
   }
-  return {
-    ...manifest,
-    pages: [...manifest.pages, page],
-    segments: manifest.segments.slice(count),
-  }
+  return { ...manifest, pages: [...manifest.pages, page], segments: manifest.segments.slice(count) }
 }
 
 /** What the metadata says where this manifest is in force. */
@@ -163,23 +141,14 @@ export function tierStateOf(manifest: Manifest, name: string): Omit<TierState, '
   }
 }
 
-export const objectsOfSegment = ({ records, extras }: TieredSegment): readonly string[] => [
-  records,
-  extras,
-]
+export const objectsOfSegment = ({ records, extras }: TieredSegment): readonly string[] => [records, extras]
 
-const sum = (all: readonly { readonly bytes: number }[]): number =>
-  all.reduce((bytes, one) => bytes + one.bytes, 0)
+const sum = (all: readonly { readonly bytes: number }[]): number => all.reduce((bytes, one) => bytes + one.bytes, 0)
 
 function shortened(page: ManifestPage, gone: readonly TieredSegment[]): ManifestPage {
   const of = gone.filter(({ from }) => from >= page.from && from < page.to)
   if (of.length === 0) return page
-  return {
-    ...page,
-    from: of.at(-1)!.to,
-    segments: page.segments - of.length,
-    bytes: page.bytes - sum(of),
-  }
+  return { ...page, from: of.at(-1)!.to, segments: page.segments - of.length, bytes: page.bytes - sum(of) }
 }
 
 function epochsFrom(start: Offset, entries: readonly EpochStart[]): readonly EpochStart[] {

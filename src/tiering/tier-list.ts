@@ -69,10 +69,7 @@ export class TierLists {
       this.#kept.set(name, known)
       return known.loaded
     }
-    const kept: Kept<T> = {
-      loaded: this.#store.get(name).then((bytes) => decode(bytes, name)),
-      items: 1,
-    }
+    const kept: Kept<T> = { loaded: this.#store.get(name).then((bytes) => decode(bytes, name)), items: 1 }
     this.#kept.set(name, kept)
     this.#items += kept.items
     try {
@@ -123,12 +120,9 @@ class PagedList implements TierList {
 
   async reaching(timestampMs: number): Promise<TieredSegment | undefined> {
     const { pages, segments } = this.manifest
-    const reaches = (one: { readonly maxTimestampMs: number }): boolean =>
-      one.maxTimestampMs >= timestampMs
+    const reaches = (one: { readonly maxTimestampMs: number }): boolean => one.maxTimestampMs >= timestampMs
     for (const page of pages.filter(reaches)) {
-      const found = (await this.#page(page.name)).find(
-        (segment) => segment.from >= page.from && reaches(segment),
-      )
+      const found = (await this.#page(page.name)).find((segment) => segment.from >= page.from && reaches(segment))
       if (found !== undefined) return found
     }
     return segments.find(reaches)

@@ -125,9 +125,7 @@ export class TierManifests {
    * Undefined where the bucket has nothing of this log. `bare`: what may take the place of a manifest that is gone; undefined where readers
    * still need that, and a person has to bring it back.
    */
-  async look(
-    bare: (state: TierState) => Manifest | undefined,
-  ): Promise<ManifestInForce | undefined> {
+  async look(bare: (state: TierState) => Manifest | undefined): Promise<ManifestInForce | undefined> {
     const { register, log, lists, check } = this.#options
     const state = register.stateOf(log.id)
     const name = state?.manifest ?? null
@@ -152,8 +150,7 @@ export class TierManifests {
    * to be deleted. Undefined: there is none, or not yet.
    */
   async replaceMissing(): Promise<Manifest | undefined> {
-    const { env, register, log, lists, epoch, store, names, check, disposal, times, topic } =
-      this.#options
+    const { env, register, log, lists, epoch, store, names, check, disposal, times, topic } = this.#options
     const before = register.stateOf(log.id)?.manifest
     if (before === undefined) return undefined
     const nowMs = env.clock.monotonicMs()
@@ -173,9 +170,7 @@ export class TierManifests {
     const { partition, start, end } = manifest
     env.log.warn(
       'the committed manifest is missing: adopted the newest complete manifest (list of tiered segments) in the bucket',
-      {
-        ...{ topic, partition, gone: before, from: start, to: end.offset },
-      },
+      { ...{ topic, partition, gone: before, from: start, to: end.offset } },
     )
     return manifest
   }
@@ -277,13 +272,7 @@ export class TierManifests {
     const { env, topic } = this.#options
     env.log.warn(
       'tiered storage has records that the partition has lost: the manifest that lists their segments is set aside and kept',
-      {
-        topic,
-        partition,
-        from: end.offset,
-        to: lost.to,
-        manifest: lost.manifest,
-      },
+      { topic, partition, from: end.offset, to: lost.to, manifest: lost.manifest },
     )
   }
 }

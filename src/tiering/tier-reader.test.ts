@@ -39,8 +39,7 @@ async function readAll(world: ReadingWorld, maxBytes: number, older = world.olde
   return Buffer.concat(parts)
 }
 
-const everything = (world: ReadingWorld): Buffer =>
-  Buffer.concat(world.log.batches.map(({ content }) => content))
+const everything = (world: ReadingWorld): Buffer => Buffer.concat(world.log.batches.map(({ content }) => content))
 
 test('any offset is answered with whole batches from the one that holds it, as the log had them', async () => {
   const batch = fc.record({
@@ -49,10 +48,7 @@ test('any offset is answered with whole batches from the one that holds it, as t
     timestampMs: fc.integer({ min: 0, max: 50 }),
     elected: fc.boolean(),
   })
-  const segments = fc.array(fc.array(batch, { minLength: 1, maxLength: 30 }), {
-    minLength: 1,
-    maxLength: 5,
-  })
+  const segments = fc.array(fc.array(batch, { minLength: 1, maxLength: 30 }), { minLength: 1, maxLength: 5 })
   const reads = fc.array(
     fc.record({
       at: fc.double({ min: 0, max: 0.999, noNaN: true }),
@@ -76,9 +72,7 @@ test('any offset is answered with whole batches from the one that holds it, as t
     for (const { at, below, maxBytes } of asked) {
       const from = asOffset(Math.floor(at * log.end))
       const border = asOffset(Math.max(from + 1, Math.floor(below * log.end)))
-      const read = await world.do(
-        Promise.resolve(world.older.read({ from, below: border, maxBytes })),
-      )
+      const read = await world.do(Promise.resolve(world.older.read({ from, below: border, maxBytes })))
       const first = log.batches.findIndex(({ lastOffset }) => lastOffset >= from)
       const last = log.batches.findIndex(({ lastOffset }) => lastOffset === read.next - 1)
       assert.ok(last >= first, 'at least one batch, and all of it')
@@ -88,10 +82,9 @@ test('any offset is answered with whole batches from the one that holds it, as t
       assert.deepEqual(contentOf(read), Buffer.concat(expected.map(({ content }) => content)))
     }
   }
-  await fc.assert(
-    fc.asyncProperty(fc.nat(), fc.constantFrom(1024, 4096, 65_536), segments, reads, run),
-    { numRuns: 60 },
-  )
+  await fc.assert(fc.asyncProperty(fc.nat(), fc.constantFrom(1024, 4096, 65_536), segments, reads, run), {
+    numRuns: 60,
+  })
 })
 
 test('who reads on is given everything once, whatever the cache has room for', async () => {
@@ -100,10 +93,7 @@ test('who reads on is given everything once, whatever the cache has room for', a
     [16, 32],
     [64, 256],
   ] as const) {
-    const config = {
-      'chronik.object.cache.memory.bytes': memory * 1024,
-      'chronik.object.cache.bytes': disk * 1024,
-    }
+    const config = { 'chronik.object.cache.memory.bytes': memory * 1024, 'chronik.object.cache.bytes': disk * 1024 }
     const world = filled(20, { config })
     world.takes(() => 20)
     assert.deepEqual(await readAll(world, 2500), everything(world))
@@ -116,9 +106,7 @@ test('few requests: one for each part, one for a list, and none for an index tha
   const parts = world.log.segments.map(({ bytes }) => Math.round(bytes / 4096))
   assert.equal(world.requests, 1 + parts.reduce((sum, count) => sum + count, 0))
   const before = world.requests
-  await world.do(
-    Promise.resolve(world.older.read({ from: asOffset(100), below: END, maxBytes: 1 })),
-  )
+  await world.do(Promise.resolve(world.older.read({ from: asOffset(100), below: END, maxBytes: 1 })))
   assert.ok(world.requests <= before + 2, 'an index, and perhaps a part')
 })
 
@@ -172,14 +160,10 @@ test('several who read the same share its requests', async () => {
 
 test('errors of the store are told as such, and nothing is left of them', async () => {
   const world = filled(3)
-  const read = () =>
-    world.do(Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 10 })))
+  const read = () => world.do(Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 10 })))
   for (const code of ['unavailable', 'refused', 'corrupt', 'not-found'] as const) {
     world.objects.plan = () => ({ when: 'before', code })
-    await assert.rejects(
-      read(),
-      (error) => error instanceof ObjectStoreError && error.code === code,
-    )
+    await assert.rejects(read(), (error) => error instanceof ObjectStoreError && error.code === code)
   }
   world.objects.plan = () => undefined
   assert.equal((await read()).next, 3)
@@ -214,11 +198,7 @@ test('records of a history that was lost are not given out, though their objects
   const { log } = world
   const [, lost] = log.segments
   assert.equal(
-    (
-      await world.do(
-        Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 })),
-      )
-    ).next,
+    (await world.do(Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 })))).next,
     33,
   )
   // Another leader began where the first segment ends, wrote other records there, and the metadata still names the old list.
@@ -226,17 +206,11 @@ test('records of a history that was lost are not given out, though their objects
   log.batches.splice(10)
   log.elect()
   for (let i = 0; i < 10; i++) log.append(plan({ valueBytes: 299 }))
-  const read = () =>
-    world.do(
-      Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 << 20 })),
-    )
+  const read = () => world.do(Promise.resolve(world.older.read({ from: asOffset(30), below: END, maxBytes: 1 << 20 })))
   await assert.rejects(read(), { code: 'corrupt' })
   // It is cut back, and goes on.
   log.decide(log.segments.slice(0, 1))
-  await assert.rejects(
-    read(),
-    (error) => error instanceof StoreError && error.code === 'offset-out-of-range',
-  )
+  await assert.rejects(read(), (error) => error instanceof StoreError && error.code === 'offset-out-of-range')
   log.copy()
   assert.ok(log.segments.at(-1)!.records !== lost!.records)
   const first = log.batches.slice(10)
@@ -272,8 +246,7 @@ test('an object that is gone sends the reader to the list that is in force now',
 
 test('the first record at or after a time is found among all segments', async () => {
   const world = filled(5)
-  const seek = (timestampMs: number, below = END) =>
-    world.do(world.older.seekTimestamp(timestampMs, below))
+  const seek = (timestampMs: number, below = END) => world.do(world.older.seekTimestamp(timestampMs, below))
   assert.equal(await seek(0), 0)
   assert.equal(await seek(1023), (20 + 3) * 3)
   assert.equal(await seek(1049), 49 * 3)
@@ -292,12 +265,9 @@ test('nothing is there where the metadata names nothing', async () => {
   assert.equal(await world.older.seekTimestamp(0, END), undefined)
   assert.equal(await world.older.maxTimestampMs(), -1)
   assert.deepEqual(await world.older.oldest(() => true), [])
-  await assert.rejects(
-    async () => world.older.read({ from: asOffset(0), below: END, maxBytes: 1 }),
-    {
-      code: 'offset-out-of-range',
-    },
-  )
+  await assert.rejects(async () => world.older.read({ from: asOffset(0), below: END, maxBytes: 1 }), {
+    code: 'offset-out-of-range',
+  })
 })
 
 /** The bucket has thirty records, and of these the log lost the last fifteen. */
@@ -326,9 +296,7 @@ test('what the log lost is neither read nor found, though its object goes on wit
 test('a list of the same leader from before it left out what was lost does not count', async () => {
   const { world, log, segment, before, cut } = halfLost()
   log.decide([segment], before)
-  const read = await world.do(
-    Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 1 })),
-  )
+  const read = await world.do(Promise.resolve(world.older.read({ from: asOffset(0), below: END, maxBytes: 1 })))
   assert.equal(read.next, 3)
   log.decide([cut])
   for (let i = 0; i < 10; i++) log.append(plan({ timestampMs: 5000 }))

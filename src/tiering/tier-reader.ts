@@ -14,12 +14,7 @@ import { scanBatches } from '../storage/batch-scan.ts'
 import { readBatches } from '../storage/read-batches.ts'
 import type { MemoryPool } from '../storage/memory-pool.ts'
 import type { ScanStart } from '../storage/segment-index.ts'
-import {
-  type ReadRequest,
-  type SegmentInfo,
-  type StoredBytes,
-  StoreError,
-} from '../storage/store.ts'
+import { type ReadRequest, type SegmentInfo, type StoredBytes, StoreError } from '../storage/store.ts'
 import type { TieredSegment } from './manifest.ts'
 import type { ObjectCache } from './object-cache.ts'
 import { tieredPartitionOf } from './object-names.ts'
@@ -254,8 +249,7 @@ export class TierReader implements OlderRecords {
   async #find(state: TierState, from: Offset, reading: Reading): Promise<ReadPlace> {
     const segment = await this.#segmentAt(state, from)
     reading.segment = segment
-    const start =
-      from === segment.from ? { position: 0, baseOffset: from } : await this.#lookUp(segment, from)
+    const start = from === segment.from ? { position: 0, baseOffset: from } : await this.#lookUp(segment, from)
     return this.#places.begin(segment, start)
   }
 
@@ -269,11 +263,7 @@ export class TierReader implements OlderRecords {
     return bytes < 1.5 * this.#shared.partBytes
   }
 
-  async #seekIn(
-    segment: TieredSegment,
-    timestampMs: number,
-    start: Offset,
-  ): Promise<Offset | undefined> {
+  async #seekIn(segment: TieredSegment, timestampMs: number, start: Offset): Promise<Offset | undefined> {
     const object = this.#open(segment, this.#log.id)
     const from = this.#isSmall(segment)
       ? START
@@ -305,10 +295,7 @@ export class TierReader implements OlderRecords {
     const segment = await (await this.#listFor(state, offset)).holding(offset)
     if (segment !== undefined) return segment
     // The metadata and the manifest that it names don't agree, and a reader must not take that for the end.
-    throw new ObjectStoreError(
-      'corrupt',
-      `${state.manifest} lists no segment with offset ${offset}`,
-    )
+    throw new ObjectStoreError('corrupt', `${state.manifest} lists no segment with offset ${offset}`)
   }
 
   /**
@@ -319,9 +306,7 @@ export class TierReader implements OlderRecords {
   #listFor(state: TierState, offset: Offset): Promise<TierList> {
     let known = this.#known
     const isEnough =
-      known?.epoch === state.epoch &&
-      offset < known.end.offset &&
-      this.#log.epochs().holds(known.end, END_MAX)
+      known?.epoch === state.epoch && offset < known.end.offset && this.#log.epochs().holds(known.end, END_MAX)
     if (known === undefined || !isEnough) known = this.#known = state
     return this.#shared.lists.open(known.manifest)
   }
@@ -329,9 +314,7 @@ export class TierReader implements OlderRecords {
   #readAhead(state: TierState, from: Omit<AheadOf, 'partBytes' | 'next'>): void {
     const { cache, partBytes } = this.#shared
     const next = (segment: TieredSegment): Promise<TieredSegment | undefined> =>
-      segment.to < state.end.offset
-        ? this.#segmentAt(state, segment.to)
-        : Promise.resolve(undefined)
+      segment.to < state.end.offset ? this.#segmentAt(state, segment.to) : Promise.resolve(undefined)
     // Whoever comes to read it learns what is wrong.
     readAhead(cache, { ...from, partBytes, next }).catch(() => {})
   }

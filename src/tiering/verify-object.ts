@@ -42,9 +42,6 @@ export const expectedObjects = (segment: TieredSegment): readonly ExpectedObject
  * Reads the segment's whole list of aborted transactions, if it has one. Unlike an offset index, the list can't be rebuilt from the
  * segment. Fails with ObjectStoreError: `corrupt` or `not-found` where the list is damaged.
  */
-export async function verifyAbortedList(
-  store: Pick<ObjectStore, 'get'>,
-  segment: TieredSegment,
-): Promise<void> {
+export async function verifyAbortedList(store: Pick<ObjectStore, 'get'>, segment: TieredSegment): Promise<void> {
   if (segment.aborted !== undefined) decodeExtrasOf(segment, await store.get(segment.extras))
 }

@@ -5,12 +5,7 @@ import { asOffset, type Offset } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { TierList } from './tier-list.ts'
-import {
-  type ExpectedObject,
-  expectedObjects,
-  objectProblem,
-  verifyAbortedList,
-} from './verify-object.ts'
+import { type ExpectedObject, expectedObjects, objectProblem, verifyAbortedList } from './verify-object.ts'
 
 export interface VerifiedRange {
   /** Everything from the start of the range to here is in the store. */

@@ -30,10 +30,7 @@ export interface MarkerRound {
 
 export interface MarkerSenderOptions {
   readonly env: Pick<Env, 'clock' | 'log'>
-  readonly cluster: Pick<
-    TransactionCluster,
-    'offsetsTopic' | 'hasTopic' | 'locate' | 'caughtUp' | 'participant'
-  >
+  readonly cluster: Pick<TransactionCluster, 'offsetsTopic' | 'hasTopic' | 'locate' | 'caughtUp' | 'participant'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
   readonly retries: RetryClock
 }
@@ -110,8 +107,7 @@ export class MarkerSender {
     const item = { ...round.marker, topicId, partition, leaderEpoch: leader.epoch }
     const errorCode = await this.#send(leader.nodeId, item)
     const isObsolete =
-      errorCode === ErrorCode.TRANSACTION_COORDINATOR_FENCED ||
-      errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
+      errorCode === ErrorCode.TRANSACTION_COORDINATOR_FENCED || errorCode === ErrorCode.INVALID_PRODUCER_EPOCH
     // Usually another coordinator has taken over, and this one must not go on to the offsets.
     if (!isObsolete || !(await round.confirm())) return errorCode
     // Otherwise the partition is ahead of `__transaction_state`, which only an accepted loss explains. No retry would succeed, and

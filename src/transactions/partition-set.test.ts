@@ -14,8 +14,7 @@ test('a packed set holds exactly what was put into it', () => {
       const set = packPartitions(given)
       const wanted = new Set(given.flatMap(([name, indexes]) => indexes.map((i) => `${name}/${i}`)))
       for (const name of TOPICS) {
-        for (const i of INDEXES)
-          assert.equal(hasPartition(set, name, i), wanted.has(`${name}/${i}`))
+        for (const i of INDEXES) assert.equal(hasPartition(set, name, i), wanted.has(`${name}/${i}`))
       }
       assert.equal(countPartitions(set), wanted.size)
       assert.equal(packPartitions(unpackPartitions(set)), set)

@@ -21,8 +21,7 @@ export function packPartitions(partitions: PartitionsByTopic): PartitionSet {
   const byTopic = new Map<string, Set<number>>()
   for (const [topic, indexes] of partitions) {
     assert(indexes.length === 0 || isPackableTopic(topic), 'a transaction names an invalid topic')
-    for (const index of indexes)
-      byTopic.set(topic, (byTopic.get(topic) ?? new Set<number>()).add(index))
+    for (const index of indexes) byTopic.set(topic, (byTopic.get(topic) ?? new Set<number>()).add(index))
   }
   // `join` gives a flat string, which keeps none of its parts alive.
   const parts = [...byTopic].flatMap(([topic, indexes]) => [` ${topic}`, ...indexes])

@@ -17,10 +17,10 @@ test('a commit is answered before its markers, and the offsets get theirs last',
   await time.advance(300)
   assert.deepEqual([await stateOf(), offsets.markers], ['PrepareCommit', []])
   const described = await now(coordinator.describe('t'))
-  assert.deepEqual(
-    typeof described === 'object' && unpackPartitions(described.partitions).map(([topic]) => topic),
-    ['offsets', 'a'],
-  )
+  assert.deepEqual(typeof described === 'object' && unpackPartitions(described.partitions).map(([topic]) => topic), [
+    'offsets',
+    'a',
+  ])
   assert.equal((await now(commit(producer))).errorCode, NONE)
   a.markerError = NONE
   await time.advance(50)
@@ -30,8 +30,7 @@ test('a commit is answered before its markers, and the offsets get theirs last',
 
 for (const obstacle of ['an offline partition', 'stale metadata']) {
   test(`the offsets of an aborted transaction do not wait for ${obstacle}`, async () => {
-    const { a, offsets, topics, metadata, begin, now, stateOf, time, coordinator } =
-      await coordinatorRig()
+    const { a, offsets, topics, metadata, begin, now, stateOf, time, coordinator } = await coordinatorRig()
     const producer = await begin(['offsets', 'a'])
     if (obstacle === 'stale metadata') topics.delete('a')
     else a.markerError = NOT_LEADER_OR_FOLLOWER
@@ -48,9 +47,7 @@ for (const obstacle of ['an offline partition', 'stale metadata']) {
 }
 
 test('a timeout does not decide a transaction whose commit has an unknown outcome', async () => {
-  const { a, log, begin, commit, now, stateOf, time } = await coordinatorRig({
-    [TIMEOUT_CHECK]: '500',
-  })
+  const { a, log, begin, commit, now, stateOf, time } = await coordinatorRig({ [TIMEOUT_CHECK]: '500' })
   const producer = await begin(['a'])
   log.autoCommit = false
   const committing = commit(producer)
@@ -61,10 +58,7 @@ test('a timeout does not decide a transaction whose commit has an unknown outcom
   log.autoCommit = true
   log.commit()
   await time.advance(1_000)
-  assert.deepEqual(
-    [await stateOf(), a.markers.map(({ committed }) => committed)],
-    ['CompleteCommit', [true]],
-  )
+  assert.deepEqual([await stateOf(), a.markers.map(({ committed }) => committed)], ['CompleteCommit', [true]])
   assert.equal((await now(commit(producer))).errorCode, NONE)
 })
 
@@ -72,14 +66,7 @@ test('joins share a record, wait for the last transaction, and lie above its mar
   const { a, log, init, commit, now, time, coordinator } = await coordinatorRig()
   const first = (await now(init())).producer!
   const join = (topic: string, producer = first) =>
-    coordinator.join({
-      transactionalId: 't',
-      ...producer,
-      topic,
-      topicId: a.topicId,
-      partition: 0,
-      verifyOnly: false,
-    })
+    coordinator.join({ transactionalId: 't', ...producer, topic, topicId: a.topicId, partition: 0, verifyOnly: false })
   const before = log.logEnd.offset
   await now(Promise.all([join('a'), join('b')]))
   assert.equal(log.logEnd.offset, before + 1)
@@ -91,10 +78,7 @@ test('joins share a record, wait for the last transaction, and lie above its mar
   await time.advance(50)
   const joined = await now(joining)
   assert.ok(joined.kind === 'joined' && isPositionBelow(a.markers[0]!.position, joined.position))
-  assert.deepEqual(await now(join('b')), {
-    kind: 'refused',
-    errorCode: ErrorCode.INVALID_PRODUCER_EPOCH,
-  })
+  assert.deepEqual(await now(join('b')), { kind: 'refused', errorCode: ErrorCode.INVALID_PRODUCER_EPOCH })
 })
 
 test('a request that waits too long is told to retry', async () => {
@@ -119,10 +103,7 @@ test('a coordinator that may be deposed verifies nothing', async () => {
   }
   assert.equal((await now(coordinator.join(join))).kind, 'joined')
   log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
-  assert.deepEqual(await now(coordinator.join(join)), {
-    kind: 'refused',
-    errorCode: COORDINATOR_NOT_AVAILABLE,
-  })
+  assert.deepEqual(await now(coordinator.join(join)), { kind: 'refused', errorCode: COORDINATOR_NOT_AVAILABLE })
 })
 
 test('a new coordinator repeats all markers; a fenced one does not go on to the offsets', async () => {
@@ -139,9 +120,7 @@ test('a new coordinator repeats all markers; a fenced one does not go on to the 
   log.lead()
   await time.advance(100)
   assert.equal(await stateOf(), 'CompleteCommit')
-  const epochs = [a, b].map(({ markers }) =>
-    markers.map(({ position }) => position.coordinatorEpoch),
-  )
+  const epochs = [a, b].map(({ markers }) => markers.map(({ position }) => position.coordinatorEpoch))
   assert.deepEqual(epochs, [[1, 3], [3]])
 })
 
@@ -161,15 +140,12 @@ test('a partition counts as deleted only by current metadata', async () => {
 for (const verifyOnly of [true, false]) {
   const version = verifyOnly ? 1 : 2
   test(`a deleted topic in stale metadata does not take its successor's marker (version ${version})`, async () => {
-    const { a, log, topics, metadata, coordinator, begin, commit, now, stateOf, time } =
-      await coordinatorRig()
+    const { a, log, topics, metadata, coordinator, begin, commit, now, stateOf, time } = await coordinatorRig()
     const producer = await begin(['a'])
     const recreated = new PartitionDouble('a', 1)
     metadata.isCaughtUp = false
     const place = { topic: 'a', topicId: recreated.topicId, partition: 0 }
-    const joined = await now(
-      coordinator.join({ transactionalId: 't', ...producer, ...place, verifyOnly }),
-    )
+    const joined = await now(coordinator.join({ transactionalId: 't', ...producer, ...place, verifyOnly }))
     assert.equal(joined.kind, 'joined')
     await now(commit(producer, verifyOnly ? 0 : 2))
     log.loseLeadership()
@@ -202,10 +178,7 @@ test('a version 1 EndTxn from an older connection than the partitions ends nothi
   const producer = await begin(['a'])
   await now(commit(producer, 0, 20))
   await now(add(producer, ['a'], 20))
-  assert.deepEqual(
-    [(await now(commit(producer, 0, 10))).isStale, await stateOf()],
-    [true, 'Ongoing'],
-  )
+  assert.deepEqual([(await now(commit(producer, 0, 10))).isStale, await stateOf()], [true, 'Ongoing'])
   assert.equal((await now(commit(producer, 0, 20))).errorCode, NONE)
 })
 
@@ -220,10 +193,7 @@ test('a transaction times out, and then its id expires', async () => {
   assert.deepEqual([await stateOf(), metrics.sum('chronik_transactions_open')], ['Ongoing', 1])
   await time.advance(600)
   assert.equal(await stateOf(), 'CompleteAbort')
-  assert.deepEqual(
-    [a.markers[0]?.committed, a.markers[0]?.producerEpoch],
-    [false, producer.producerEpoch + 1],
-  )
+  assert.deepEqual([a.markers[0]?.committed, a.markers[0]?.producerEpoch], [false, producer.producerEpoch + 1])
   assert.equal(metrics.sum('chronik_transaction_forced_aborts_total', { reason: 'timeout' }), 1)
   await time.advance(1_000)
   assert.equal(await stateOf(), 'TRANSACTIONAL_ID_NOT_FOUND')
@@ -244,14 +214,7 @@ test('ids, partitions and timeouts have limits', async () => {
     await now(init('')),
   ].map(({ errorCode }) => errorCode)
   const { POLICY_VIOLATION: LIMIT, INVALID_TRANSACTION_TIMEOUT, INVALID_REQUEST } = ErrorCode
-  assert.deepEqual(errors, [
-    LIMIT,
-    LIMIT,
-    NONE,
-    LIMIT,
-    INVALID_TRANSACTION_TIMEOUT,
-    INVALID_REQUEST,
-  ])
+  assert.deepEqual(errors, [LIMIT, LIMIT, NONE, LIMIT, INVALID_TRANSACTION_TIMEOUT, INVALID_REQUEST])
 })
 
 test("an operator's abort covers all partitions, fences the producer, and never tears a commit", async () => {

@@ -9,11 +9,7 @@ import { SeldomLog } from '../env/seldom-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated/replicated-log.ts'
 import { type FoundPartition, type Route, ShardRouter } from '../replicated/shard-router.ts'
-import type {
-  TransactionJoin,
-  TransactionJoinPort,
-  TransactionJoinResult,
-} from '../replicated/transaction-ports.ts'
+import type { TransactionJoin, TransactionJoinPort, TransactionJoinResult } from '../replicated/transaction-ports.ts'
 import { MarkerSender } from './marker-sender.ts'
 import { OrphanFinder } from './orphan-finder.ts'
 import { RetryClock } from './retry-clock.ts'
@@ -28,12 +24,7 @@ import { isValidTransactionalId } from './transaction-records.ts'
 import { type EndTransactionResult, TransactionShard } from './transaction-shard.ts'
 import type { TransactionRow } from './transaction-table.ts'
 import type { TransitionResult } from './transition-queue.ts'
-import type {
-  AddPartitions,
-  EndTransaction,
-  InitTransactions,
-  ProducerInPartition,
-} from './transitions.ts'
+import type { AddPartitions, EndTransaction, InitTransactions, ProducerInPartition } from './transitions.ts'
 
 export interface TransactionCoordinatorOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
@@ -60,9 +51,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     const rpcs = (this.#rpcs = new BatchedRpcs({ env, nodeId: cluster.nodeId, calls }))
     const retries = (this.#retries = new RetryClock(env.timers))
     const bounds = (this.#bounds = new BoundLog(env))
-    const metrics = declareTransactionMetrics(options.metrics, () =>
-      this.#serving().map((shard) => shard.counts()),
-    )
+    const metrics = declareTransactionMetrics(options.metrics, () => this.#serving().map((shard) => shard.counts()))
     const shared = {
       ...{ env, configs, retries, metrics, bounds },
       seldomLog: new SeldomLog(env),
@@ -128,8 +117,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
       const fields = { transactionalId: id, timeoutMs }
       this.#bounds.refused('a transaction timeout', 'transaction.max.timeout.ms', max, fields)
     }
-    if (timeoutMs > max || timeoutMs <= 0)
-      return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT }
+    if (timeoutMs > max || timeoutMs <= 0) return { errorCode: ErrorCode.INVALID_TRANSACTION_TIMEOUT }
     const { shard, errorCode } = this.#route(id)
     return shard?.init(id, request) ?? { errorCode }
   }
@@ -145,11 +133,7 @@ export class TransactionCoordinator implements TransactionJoinPort {
     return shard?.verify(id, request) ?? { errorCode }
   }
 
-  async end(
-    id: string,
-    request: EndTransaction,
-    connectedAtMs: number,
-  ): Promise<EndTransactionResult> {
+  async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
     const { shard, errorCode } = this.#route(id)
     return shard?.end(id, request, connectedAtMs) ?? { errorCode }
   }
@@ -164,14 +148,11 @@ export class TransactionCoordinator implements TransactionJoinPort {
 
   /** The ids that this node coordinates. An error where a shard is loading or has just moved, so the list would be incomplete. */
   async list(): Promise<TransactionRow[] | ErrorCode> {
-    const led = [...this.#router.all()].filter(
-      ({ unavailable }) => unavailable !== ErrorCode.NOT_COORDINATOR,
-    )
+    const led = [...this.#router.all()].filter(({ unavailable }) => unavailable !== ErrorCode.NOT_COORDINATOR)
     const confirmed = await Promise.all(led.map((shard) => shard.confirm()))
     const errors = [...confirmed, ...led.map(({ unavailable }) => unavailable)]
     // Admin clients retry ListTransactions on this error only.
-    if (errors.some((error) => error !== ErrorCode.NONE))
-      return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+    if (errors.some((error) => error !== ErrorCode.NONE)) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
     return led.flatMap((shard) => [...shard.rows()])
   }
 
@@ -194,15 +175,12 @@ export class TransactionCoordinator implements TransactionJoinPort {
     if (transaction?.producerEpoch === open.producerEpoch && participant?.isReadOnly === false) {
       return this.#orphans.abort(participant, transaction)
     }
-    const hasOtherEpoch =
-      transaction !== undefined && transaction.producerEpoch !== open.producerEpoch
+    const hasOtherEpoch = transaction !== undefined && transaction.producerEpoch !== open.producerEpoch
     if (hasOtherEpoch || verdict === ErrorCode.INVALID_PRODUCER_EPOCH) {
       return ErrorCode.INVALID_PRODUCER_EPOCH
     }
     if (located === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    return participant?.isLeader === true
-      ? ErrorCode.INVALID_TXN_STATE
-      : ErrorCode.NOT_LEADER_OR_FOLLOWER
+    return participant?.isLeader === true ? ErrorCode.INVALID_TXN_STATE : ErrorCode.NOT_LEADER_OR_FOLLOWER
   }
 
   /** Has every node look for orphaned transactions at once: after a loss was accepted, before their producers' next commits adopt them. */

@@ -4,11 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
-import {
-  INQUIRY_RPC,
-  type TransactionInquiry,
-  type TransactionInquiryResult,
-} from './rpc/messages.ts'
+import { INQUIRY_RPC, type TransactionInquiry, type TransactionInquiryResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import type { TransactionShard } from './transaction-shard.ts'
 import type { ProducerInPartition } from './transitions.ts'
@@ -50,9 +46,7 @@ export class TransactionInquiries {
     }
     const results = await Promise.all(
       Array.from(shardsByNode, async ([node, shards]) =>
-        node === undefined
-          ? INQUIRY_RPC.unknown
-          : this.#send(node, { shards, abort, transactions }),
+        node === undefined ? INQUIRY_RPC.unknown : this.#send(node, { shards, abort, transactions }),
       ),
     )
     const isComplete = isKnown && results.every(({ errorCode }) => errorCode === ErrorCode.NONE)
@@ -83,8 +77,6 @@ export class TransactionInquiries {
 /** The holder's verdict, if there is one. */
 function combined(verdicts: readonly number[]): number {
   return (
-    verdicts.find((verdict) => !isNotHeld(verdict)) ??
-    verdicts.find((verdict) => verdict !== NOT_FOUND) ??
-    NOT_FOUND
+    verdicts.find((verdict) => !isNotHeld(verdict)) ?? verdicts.find((verdict) => verdict !== NOT_FOUND) ?? NOT_FOUND
   )
 }

@@ -2,11 +2,7 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated/shard-router.ts'
-import type {
-  TransactionJoin,
-  TransactionJoinPort,
-  TransactionJoinResult,
-} from '../replicated/transaction-ports.ts'
+import type { TransactionJoin, TransactionJoinPort, TransactionJoinResult } from '../replicated/transaction-ports.ts'
 import { packPartitions } from './partition-set.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { JOIN_RPC, type JoinRpcResult } from './rpc/messages.ts'
@@ -16,10 +12,7 @@ import type { TransactionShard } from './transaction-shard.ts'
 import type { TransitionResult } from './transition-queue.ts'
 
 export interface TransactionJoinsOptions {
-  readonly cluster: Pick<
-    TransactionCluster,
-    'shardCount' | 'shardOf' | 'coordinatorOf' | 'caughtUp'
-  >
+  readonly cluster: Pick<TransactionCluster, 'shardCount' | 'shardOf' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
   readonly route: (transactionalId: string) => Route<TransactionShard>
 }
@@ -71,20 +64,13 @@ export class TransactionJoins implements TransactionJoinPort {
       const partitions = packPartitions(group.map(({ topic, partition }) => [topic, [partition]]))
       const topicIds = group.map(({ topicId }) => topicId)
       const result = this.#onShard(transactionalId, (shard) =>
-        shard.add(transactionalId, {
-          producerId,
-          producerEpoch,
-          partitions,
-          topicIds,
-          clientVersion: 2,
-        }),
+        shard.add(transactionalId, { producerId, producerEpoch, partitions, topicIds, clientVersion: 2 }),
       )
       for (const join of group) added.set(join, result)
     }
     return joins.map(
       (join) =>
-        added.get(join) ??
-        this.#onShard(join.transactionalId, (shard) => shard.verify(join.transactionalId, join)),
+        added.get(join) ?? this.#onShard(join.transactionalId, (shard) => shard.verify(join.transactionalId, join)),
     )
   }
 

@@ -24,8 +24,7 @@ export function declareTransactionMetrics(
   metrics: Metrics,
   counts: () => readonly TransactionCounts[],
 ): TransactionMetrics {
-  const gauge = (name: string, help: string, value: () => number): void =>
-    metrics.read('gauge', { name, help }, value)
+  const gauge = (name: string, help: string, value: () => number): void => metrics.read('gauge', { name, help }, value)
   gauge('chronik_transactional_ids', 'Transactional ids that this node coordinates', () =>
     counts().reduce((sum, { ids }) => sum + ids, 0),
   )

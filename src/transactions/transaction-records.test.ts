@@ -2,11 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ProtocolError } from '../protocol/errors.ts'
 import { packPartitions } from './partition-set.ts'
-import {
-  decodeTransactionRecord,
-  encodeTransactionRecord,
-  type TransactionRecord,
-} from './transaction-records.ts'
+import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './transaction-records.ts'
 
 const hex = (...parts: string[]): Buffer => Buffer.from(parts.join('').replaceAll(' ', ''), 'hex')
 

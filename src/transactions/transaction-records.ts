@@ -4,11 +4,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion } from '../protocol/message.ts'
 import { transactionLogKey, transactionLogValue } from '../protocol/persisted/transaction-log.ts'
 import { isPackableTopic, packPartitions, unpackPartitions } from './partition-set.ts'
-import {
-  NO_TOPIC_IDS,
-  STORED_TRANSACTION_STATES,
-  type TransactionMetadata,
-} from './transaction-metadata.ts'
+import { NO_TOPIC_IDS, STORED_TRANSACTION_STATES, type TransactionMetadata } from './transaction-metadata.ts'
 
 export interface TransactionRecord {
   readonly transactionalId: string
@@ -45,10 +41,7 @@ export function encodeTransactionRecord(record: TransactionRecord): KeyAndValue 
     transactionPartitions:
       metadata.state === 'Empty'
         ? null
-        : unpackPartitions(metadata.partitions).map(([topic, partitionIds]) => ({
-            topic,
-            partitionIds,
-          })),
+        : unpackPartitions(metadata.partitions).map(([topic, partitionIds]) => ({ topic, partitionIds })),
     transactionLastUpdateTimestampMs: metadata.updatedMs,
     transactionStartTimestampMs: metadata.startMs,
     clientTransactionVersion: metadata.clientVersion,

@@ -15,11 +15,7 @@ import { packPartitions, unpackPartitions } from './partition-set.ts'
 import type { RetryClock } from './retry-clock.ts'
 import { isPrepared, isUnfinished, type TransactionMetadata } from './transaction-metadata.ts'
 import type { TransactionCounts, TransactionMetrics } from './transaction-metrics.ts'
-import {
-  decodeTransactionRecord,
-  encodeTransactionRecord,
-  type TransactionRecord,
-} from './transaction-records.ts'
+import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './transaction-records.ts'
 import { type TransactionRow, TransactionTable, weightOfId } from './transaction-table.ts'
 import { TransitionQueue, type TransitionResult } from './transition-queue.ts'
 import {
@@ -134,10 +130,7 @@ export class TransactionShard {
     const metadata = this.#table.get(id)?.metadata
     const round = this.#rounds.get(id)
     if (metadata === undefined || round === undefined) return metadata
-    const remaining = Array.from(
-      round.remaining,
-      ({ topic, partition }) => [topic, [partition]] as const,
-    )
+    const remaining = Array.from(round.remaining, ({ topic, partition }) => [topic, [partition]] as const)
     return { ...metadata, partitions: packPartitions(remaining) }
   }
 
@@ -146,9 +139,7 @@ export class TransactionShard {
     return this.#queue.submit(id, (current, context) => {
       const max = configs()['chronik.transactional.ids.max']
       if (current === undefined && totalWeight() + weightOfId(id) > max) {
-        bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, {
-          transactionalId: id,
-        })
+        bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, { transactionalId: id })
         return respondWith(ErrorCode.POLICY_VIOLATION)
       }
       const transition = decideInit(current, request, context)
@@ -167,9 +158,7 @@ export class TransactionShard {
       if (transition.kind !== 'respond') return transition
       if (transition.errorCode === ErrorCode.POLICY_VIOLATION) {
         const setting = 'chronik.transaction.partitions.max'
-        this.#options.bounds.refused('a partition of a transaction', setting, partitionsMax, {
-          transactionalId: id,
-        })
+        this.#options.bounds.refused('a partition of a transaction', setting, partitionsMax, { transactionalId: id })
       }
       if (transition.errorCode === ErrorCode.NONE && connectedAtMs !== undefined) {
         const newest = Math.max(connectedAtMs, this.#connectedAtMs.get(id) ?? connectedAtMs)
@@ -184,11 +173,7 @@ export class TransactionShard {
     return this.#queue.submit(id, (current) => decideVerify(current, request, partitionsMax))
   }
 
-  async end(
-    id: string,
-    request: EndTransaction,
-    connectedAtMs: number,
-  ): Promise<EndTransactionResult> {
+  async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
     let isStale = false
     const result = await this.#queue.submit(id, (current, context) => {
       const transition = decideEnd(current, request, context)
@@ -215,19 +200,15 @@ export class TransactionShard {
   async abort(open: ProducerInPartition): Promise<ErrorCode> {
     const row = this.#table.unfinishedOf(open.producerId)
     if (row === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
-    const { errorCode, wrote } = await this.#queue.submit(
-      row.transactionalId,
-      (current, context) => {
-        const verdict = verdictOn(current, open)
-        if (current === undefined || verdict !== ErrorCode.NONE) return respondWith(verdict)
-        if (current.state === 'PrepareCommit') return respondWith(ErrorCode.INVALID_TXN_STATE)
-        if (current.state === 'PrepareAbort') return respondWith(ErrorCode.NONE)
-        if (current.producerEpoch === open.producerEpoch)
-          return decideForcedAbort(current, true, context)
-        // The request names a later epoch. Any verdict of "not held" would allow a direct marker.
-        return respondWith(ErrorCode.INVALID_TXN_STATE)
-      },
-    )
+    const { errorCode, wrote } = await this.#queue.submit(row.transactionalId, (current, context) => {
+      const verdict = verdictOn(current, open)
+      if (current === undefined || verdict !== ErrorCode.NONE) return respondWith(verdict)
+      if (current.state === 'PrepareCommit') return respondWith(ErrorCode.INVALID_TXN_STATE)
+      if (current.state === 'PrepareAbort') return respondWith(ErrorCode.NONE)
+      if (current.producerEpoch === open.producerEpoch) return decideForcedAbort(current, true, context)
+      // The request names a later epoch. Any verdict of "not held" would allow a direct marker.
+      return respondWith(ErrorCode.INVALID_TXN_STATE)
+    })
     if (wrote === true) this.#options.metrics.forcedAborts.operator.add()
     return errorCode
   }
@@ -291,8 +272,7 @@ export class TransactionShard {
     for (let attempt = 0; round.isCurrent(); attempt++) {
       await this.#queue.submit(
         transactionalId,
-        (current, { nowMs }) =>
-          current === metadata ? decideComplete(current, nowMs) : respondWith(ErrorCode.NONE),
+        (current, { nowMs }) => (current === metadata ? decideComplete(current, nowMs) : respondWith(ErrorCode.NONE)),
         true,
       )
       if (round.isCurrent()) await retries.after(attempt)
@@ -342,9 +322,7 @@ export class TransactionShard {
     const expiresMs = metadata.updatedMs + configs()['transactional.id.expiration.ms']
     if (isUnfinished(metadata) || env.clock.nowMs() < expiresMs) return undefined
     return this.#queue.submit(transactionalId, (current) =>
-      current === metadata
-        ? { kind: 'respond', errorCode: ErrorCode.NONE, next: null }
-        : respondWith(ErrorCode.NONE),
+      current === metadata ? { kind: 'respond', errorCode: ErrorCode.NONE, next: null } : respondWith(ErrorCode.NONE),
     )
   }
 

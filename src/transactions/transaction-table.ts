@@ -76,9 +76,7 @@ export class TransactionTable {
     }
     // A replica that catches up on a compacted log may not see the records between two transactions.
     const continues =
-      before !== undefined &&
-      isUnfinished(before.metadata) &&
-      before.metadata.startMs === metadata.startMs
+      before !== undefined && isUnfinished(before.metadata) && before.metadata.startMs === metadata.startMs
     const seenAtMs = continues ? before.seenAtMs : this.#clock.monotonicMs()
     const row = { transactionalId, metadata, offset, seenAtMs }
     this.#rows.set(transactionalId, row)

@@ -14,10 +14,7 @@ import type { TransactionTable } from './transaction-table.ts'
 import type { Transition, TransitionContext } from './transitions.ts'
 
 /** May be called several times. The last call counts. */
-export type DecideTransition = (
-  current: TransactionMetadata | undefined,
-  context: TransitionContext,
-) => Transition
+export type DecideTransition = (current: TransactionMetadata | undefined, context: TransitionContext) => Transition
 
 export interface TransitionResult {
   readonly errorCode: ErrorCode
@@ -80,8 +77,7 @@ export class TransitionQueue {
       const result = await this.#enqueue(id, { decide, freshProducerId }, first)
       if (result !== 'needs-producer-id') return result
       freshProducerId = await this.#options.nextProducerId()
-      if (freshProducerId === undefined)
-        return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS }
+      if (freshProducerId === undefined) return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS }
     }
   }
 
@@ -193,17 +189,11 @@ export class TransitionQueue {
 }
 
 /** `error`: of the write or the read barrier that the decisions depend on. */
-function respond(
-  decided: readonly Decided[],
-  error: ErrorCode,
-  position: CoordinatorPosition,
-): void {
+function respond(decided: readonly Decided[], error: ErrorCode, position: CoordinatorPosition): void {
   for (const { command, transition } of decided) {
     const { errorCode, producer, next } = transition
     command.resolve(
-      error === ErrorCode.NONE
-        ? { errorCode, producer, position, wrote: next !== undefined }
-        : { errorCode: error },
+      error === ErrorCode.NONE ? { errorCode, producer, position, wrote: next !== undefined } : { errorCode: error },
     )
   }
 }

@@ -26,23 +26,14 @@ class Machine {
   init = (expected?: ProducerIdAndEpoch) =>
     this.#step((context) => decideInit(this.current, { timeoutMs: 9, expected }, context))
   add = (producer: ProducerIdAndEpoch) => {
-    const request = {
-      ...producer,
-      partitions: packPartitions([['a', [0]]]),
-      topicIds: [],
-      clientVersion: 0,
-    } as const
+    const request = { ...producer, partitions: packPartitions([['a', [0]]]), topicIds: [], clientVersion: 0 } as const
     return this.#step(() => decideAdd(this.current, request, { nowMs: 1, partitionsMax: 9 }))
   }
   verify = (producer: ProducerIdAndEpoch, topic = 'a') =>
     this.#step(() => decideVerify(this.current, { ...producer, topic, partition: 0 }, 9))
   end = (producer: ProducerIdAndEpoch, result: 'commit' | 'abort', clientVersion: 0 | 2) =>
     this.#step((context) =>
-      decideEnd(
-        this.current,
-        { ...producer, committed: result === 'commit', clientVersion },
-        context,
-      ),
+      decideEnd(this.current, { ...producer, committed: result === 'commit', clientVersion }, context),
     )
   timeOut = () => this.#step((context) => decideForcedAbort(this.current!, false, context))
   complete = () => this.#step(() => decideComplete(this.current!, 1))
@@ -50,8 +41,7 @@ class Machine {
   /** The producer that goes on, `wait`, or the error. */
   #step(decide: (context: TransitionContext) => Transition): string {
     let step = decide({ nowMs: 1, freshProducerId: undefined })
-    if (step.kind === 'needs-producer-id')
-      step = decide({ nowMs: 1, freshProducerId: ++this.#producerIds })
+    if (step.kind === 'needs-producer-id') step = decide({ nowMs: 1, freshProducerId: ++this.#producerIds })
     assert.ok(step.kind !== 'needs-producer-id')
     if (step.next !== undefined) {
       const record = { transactionalId: 't', metadata: step.next }
@@ -90,25 +80,16 @@ test('version 2 raises the epoch, so a late request cannot touch the next transa
   assert.deepEqual([m.end(p(1, 0), 'commit', 2), m.end(p(1, 1), 'abort', 2)], ['1/1', 'wait'])
   m.complete()
   assert.deepEqual([m.end(p(1, 0), 'commit', 2), m.end(p(1, 0), 'commit', 0)], ['1/1', '1/1'])
-  assert.deepEqual(
-    [m.end(p(1, 0), 'abort', 2), m.end(p(1, 1), 'commit', 2)],
-    Array(2).fill('INVALID_TXN_STATE'),
-  )
+  assert.deepEqual([m.end(p(1, 0), 'abort', 2), m.end(p(1, 1), 'commit', 2)], Array(2).fill('INVALID_TXN_STATE'))
   assert.equal(m.end(p(1, 1), 'abort', 2), '1/2')
   m.complete()
   m.add(p(1, 2))
-  assert.deepEqual(
-    [m.end(p(1, 1), 'abort', 2), m.add(p(1, 1)), m.init(p(1, 1))],
-    Array(3).fill('PRODUCER_FENCED'),
-  )
+  assert.deepEqual([m.end(p(1, 1), 'abort', 2), m.add(p(1, 1)), m.init(p(1, 1))], Array(3).fill('PRODUCER_FENCED'))
 })
 
 test("a new producer aborts the open transaction, and the zombie never gets its successor's epoch", () => {
   const m = ongoingAt(0)
-  assert.deepEqual(
-    [m.init(), m.current?.state, m.current?.producerEpoch],
-    ['wait', 'PrepareAbort', 1],
-  )
+  assert.deepEqual([m.init(), m.current?.state, m.current?.producerEpoch], ['wait', 'PrepareAbort', 1])
   m.complete()
   const zombie = () => [m.end(p(1, 0), 'abort', 2), m.end(p(1, 0), 'commit', 0), m.init(p(1, 0))]
   assert.deepEqual(zombie(), Array(3).fill('PRODUCER_FENCED'))
@@ -124,18 +105,12 @@ test('a producer that timed out cannot commit, and can go on', () => {
   m.complete()
   assert.deepEqual(commits(), Array(2).fill('PRODUCER_FENCED'))
   assert.deepEqual([m.end(p(1, 0), 'abort', 2), m.init(p(1, 0))], ['1/1', '1/1'])
-  assert.deepEqual(
-    [m.init(p(1, 1)), m.init(p(1, 1)), m.init(p(1, 0))],
-    ['1/2', '1/2', 'PRODUCER_FENCED'],
-  )
+  assert.deepEqual([m.init(p(1, 1)), m.init(p(1, 1)), m.init(p(1, 0))], ['1/2', '1/2', 'PRODUCER_FENCED'])
 })
 
 test('exhausted epochs rotate the producer id, after markers with the old one', () => {
   const ended = ongoingAt(MAX)
-  assert.deepEqual(
-    [ended.end(p(1, MAX), 'commit', 2), ended.end(p(1, MAX), 'commit', 2)],
-    ['2/0', '2/0'],
-  )
+  assert.deepEqual([ended.end(p(1, MAX), 'commit', 2), ended.end(p(1, MAX), 'commit', 2)], ['2/0', '2/0'])
   assert.deepEqual([ended.current?.producerId, ended.current?.producerEpoch], [1, MAX + 1])
   assert.equal(ended.add(p(2, 0)), 'wait')
   ended.complete()
@@ -155,15 +130,9 @@ test('exhausted epochs rotate the producer id, after markers with the old one', 
 test('a commit after the timeout is fenced also where the abort rotated the producer id', () => {
   const m = ongoingAt(MAX)
   m.timeOut()
-  assert.deepEqual(
-    [m.end(p(1, MAX), 'commit', 2), m.end(p(2, 0), 'abort', 2)],
-    ['PRODUCER_FENCED', 'wait'],
-  )
+  assert.deepEqual([m.end(p(1, MAX), 'commit', 2), m.end(p(2, 0), 'abort', 2)], ['PRODUCER_FENCED', 'wait'])
   m.complete()
-  assert.deepEqual(
-    [m.end(p(1, MAX), 'commit', 2), m.end(p(1, MAX), 'abort', 2)],
-    ['PRODUCER_FENCED', '2/0'],
-  )
+  assert.deepEqual([m.end(p(1, MAX), 'commit', 2), m.end(p(1, MAX), 'abort', 2)], ['PRODUCER_FENCED', '2/0'])
 })
 
 test("EndTxn of version 2 follows Kafka's decision table", () => {

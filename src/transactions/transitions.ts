@@ -11,12 +11,7 @@ import {
   type PartitionSet,
   unpackPartitions,
 } from './partition-set.ts'
-import {
-  isPrepared,
-  NO_TOPIC_IDS,
-  type ProducerIdAndEpoch,
-  type TransactionMetadata,
-} from './transaction-metadata.ts'
+import { isPrepared, NO_TOPIC_IDS, type ProducerIdAndEpoch, type TransactionMetadata } from './transaction-metadata.ts'
 
 /** The last epoch that a producer gets. The one above it, the largest int16, is left for the markers that fence this one. */
 export const PRODUCER_EPOCH_MAX = 32_766
@@ -120,9 +115,7 @@ export function decideAdd(
   if (current !== undefined && isPrepared(current)) return WAIT
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
   const isOngoing = current.state === 'Ongoing'
-  const partitions = packPartitions(
-    [current.partitions, request.partitions].flatMap(unpackPartitions),
-  )
+  const partitions = packPartitions([current.partitions, request.partitions].flatMap(unpackPartitions))
   const topicIds = withTopicIds(current, request.topicIds)
   const isSame = partitions === current.partitions && topicIds === current.topicIds
   if (isOngoing && isSame) return respondWith(ErrorCode.NONE)
@@ -156,15 +149,9 @@ export interface VerifyPartition extends ProducerInPartition {
  * Never waits: a batch that arrives while its transaction ends must not slip into the next one. Writes only if the partition was added
  * under another topic id, because its topic was recreated.
  */
-export function decideVerify(
-  current: Current,
-  request: VerifyPartition,
-  partitionsMax: number,
-): Transition {
+export function decideVerify(current: Current, request: VerifyPartition, partitionsMax: number): Transition {
   if (current === undefined || !isCurrent(current, request)) return notCurrent(current, request)
-  const isPart =
-    current.state === 'Ongoing' &&
-    hasPartition(current.partitions, request.topic, request.partition)
+  const isPart = current.state === 'Ongoing' && hasPartition(current.partitions, request.topic, request.partition)
   const topicIds = withTopicIds(current, [request.topicId ?? ZERO_UUID])
   if (isPart && topicIds === current.topicIds) return respondWith(ErrorCode.NONE)
   return isPart && topicIds.length <= partitionsMax
@@ -177,11 +164,7 @@ export interface EndTransaction extends ProducerIdAndEpoch {
   readonly clientVersion: 0 | 2
 }
 
-export function decideEnd(
-  current: Current,
-  request: EndTransaction,
-  context: TransitionContext,
-): Transition {
+export function decideEnd(current: Current, request: EndTransaction, context: TransitionContext): Transition {
   if (current === undefined) return notCurrent(current, request)
   const { committed, clientVersion } = request
   const state = committed ? 'PrepareCommit' : 'PrepareAbort'
@@ -249,10 +232,7 @@ export function holdsTransaction(current: TransactionMetadata, open: ProducerInP
 }
 
 /** The transaction's own array if it has them all. */
-function withTopicIds(
-  { topicIds }: TransactionMetadata,
-  more: readonly string[],
-): readonly string[] {
+function withTopicIds({ topicIds }: TransactionMetadata, more: readonly string[]): readonly string[] {
   const all = new Set([...topicIds, ...more])
   all.delete(ZERO_UUID)
   return all.size === topicIds.length ? topicIds : [...all]
@@ -306,14 +286,10 @@ function isPredecessor(current: TransactionMetadata, producer: ProducerIdAndEpoc
 
 function continuingProducer(metadata: TransactionMetadata): ProducerIdAndEpoch {
   const { nextProducerId, producerId, producerEpoch } = metadata
-  return nextProducerId === -1
-    ? { producerId, producerEpoch }
-    : { producerId: nextProducerId, producerEpoch: 0 }
+  return nextProducerId === -1 ? { producerId, producerEpoch } : { producerId: nextProducerId, producerEpoch: 0 }
 }
 
 function notCurrent(current: Current, { producerId }: ProducerIdAndEpoch): Transition {
-  const isKnown =
-    producerId >= 0 &&
-    (producerId === current?.producerId || producerId === current?.previousProducerId)
+  const isKnown = producerId >= 0 && (producerId === current?.producerId || producerId === current?.previousProducerId)
   return respondWith(isKnown ? ErrorCode.PRODUCER_FENCED : ErrorCode.INVALID_PRODUCER_ID_MAPPING)
 }

@@ -98,11 +98,7 @@ export class HostClient implements Client {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.waiting.delete(id)
-        reject(
-          new Error(
-            `${this.name}: ${op} had no answer in ${timeoutMs} ms\n${this.said.join('\n')}`,
-          ),
-        )
+        reject(new Error(`${this.name}: ${op} had no answer in ${timeoutMs} ms\n${this.said.join('\n')}`))
       }, timeoutMs)
       this.waiting.set(id, {
         resolve: (result) => {

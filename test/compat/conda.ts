@@ -8,10 +8,7 @@ import { run } from '../../src/chaos/processes/process.ts'
  * Installs packages, such as `etcd=3.4.16`, into a directory of their own, whole or not at all. Says why they can't be had; undefined
  * when they are there.
  */
-export async function installFromConda(
-  directory: string,
-  packages: readonly string[],
-): Promise<string | undefined> {
+export async function installFromConda(directory: string, packages: readonly string[]): Promise<string | undefined> {
   if (existsSync(directory)) return undefined
   mkdirSync(path.dirname(directory), { recursive: true })
   const staging = `${directory}.${process.pid}`

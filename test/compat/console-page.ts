@@ -64,17 +64,11 @@ export class ConsolePage {
   /** The cells of a table, line by line. */
   async rows(table: string): Promise<string[][]> {
     const lines = this.page.getByRole('table', { name: table, exact: true }).locator('tbody tr')
-    return (await lines.allInnerTexts()).map((line) =>
-      line.split('\t').map((cell) => cell.replaceAll('\n', '')),
-    )
+    return (await lines.allInnerTexts()).map((line) => line.split('\t').map((cell) => cell.replaceAll('\n', '')))
   }
 
   /** What the page says becomes what the API says, within some seconds: either may lag a moment. */
-  async same(
-    what: string,
-    seen: () => Promise<unknown>,
-    wanted: () => Promise<unknown>,
-  ): Promise<void> {
+  async same(what: string, seen: () => Promise<unknown>, wanted: () => Promise<unknown>): Promise<void> {
     const endMs = Date.now() + SAME_MS_MAX
     for (;;) {
       const [here, there] = await Promise.all([seen(), wanted()])

@@ -2,15 +2,7 @@
 // client. What is there already is left alone. Each step that can't be done says so in one line and leaves its suites out.
 
 import { createHash } from 'node:crypto'
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-} from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../src/chaos/processes/process.ts'
 import { installFromConda } from './conda.ts'
@@ -47,10 +39,7 @@ export async function provide(need: Need): Promise<string | undefined> {
     case 'kcat':
       return orInstall(() => works('kcat', ['-V']), ['kcat'])
     case 'confluent':
-      return orInstall(
-        () => works(systemPython, ['-c', 'import confluent_kafka']),
-        ['python3-confluent-kafka'],
-      )
+      return orInstall(() => works(systemPython, ['-c', 'import confluent_kafka']), ['python3-confluent-kafka'])
     case 'python-newest':
       return provideNewestPython()
     case 'kafka-python':
@@ -60,14 +49,12 @@ export async function provide(need: Need): Promise<string | undefined> {
       )
     case 'librdkafka-dev':
       return orInstall(
-        async () =>
-          existsSync('/usr/include/librdkafka/rdkafka.h') && (await works('cc', ['--version'])),
+        async () => existsSync('/usr/include/librdkafka/rdkafka.h') && (await works('cc', ['--version'])),
         ['librdkafka-dev', 'gcc', 'libc6-dev'],
       )
     case 'prometheus':
       return orInstall(
-        async () =>
-          (await works('prometheus', ['--version'])) && (await works('promtool', ['--version'])),
+        async () => (await works('prometheus', ['--version'])) && (await works('promtool', ['--version'])),
         ['prometheus'],
       )
     case 'chromium':
@@ -129,10 +116,7 @@ export async function orInstall(
 async function provideNewestPython(): Promise<string | undefined> {
   const there = () => works(newestPython, ['-c', 'import confluent_kafka, kafka'])
   if (await there()) return undefined
-  const noVenv = await orInstall(
-    () => works(systemPython, ['-c', 'import ensurepip, venv']),
-    ['python3-venv'],
-  )
+  const noVenv = await orInstall(() => works(systemPython, ['-c', 'import ensurepip, venv']), ['python3-venv'])
   if (noVenv !== undefined) return noVenv
   rmSync(newestDirectory, { recursive: true, force: true })
   await run(systemPython, ['-m', 'venv', newestDirectory])
@@ -171,11 +155,9 @@ export async function mavenJars(
   mkdirSync(staging, { recursive: true })
   copyFileSync(pom, path.join(staging, 'pom.xml'))
   const copy = ['-B', '-q', '-f', path.join(staging, 'pom.xml'), 'dependency:copy-dependencies']
-  const done = await run(
-    'mvn',
-    [...options, ...copy, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`],
-    { timeoutMs: 300_000 },
-  )
+  const done = await run('mvn', [...options, ...copy, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`], {
+    timeoutMs: 300_000,
+  })
   if (done.code !== 0) {
     rmSync(staging, { recursive: true, force: true })
     return `no ${what} jars: Maven ended with ${done.code}`
@@ -216,10 +198,7 @@ function filesIn(folder: string): string[] {
 }
 
 /** `sources` is a folder with a Go module, relative to this file or absolute. */
-export async function buildGoProgram(
-  sources: string,
-  program: string,
-): Promise<string | undefined> {
+export async function buildGoProgram(sources: string, program: string): Promise<string | undefined> {
   if (existsSync(program)) return undefined
   const noGo = await orInstall(() => works('go', ['version']), ['golang-go'])
   if (noGo !== undefined) return noGo

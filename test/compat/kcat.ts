@@ -6,13 +6,7 @@ import type { ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { Digest, readRecords } from './clients/host.ts'
 import type { Client, MemberStatus, PartitionDigest, ProduceJob } from './client.ts'
-import {
-  ended,
-  runOk,
-  sleep,
-  type Finished,
-  type CommandOptions,
-} from '../../src/chaos/processes/process.ts'
+import { ended, runOk, sleep, type Finished, type CommandOptions } from '../../src/chaos/processes/process.ts'
 
 const keyDelimiter = '\x1f'
 const recordDelimiter = '\x1e'
@@ -64,11 +58,7 @@ export class KcatClient implements Client {
   }
 
   async join(name: string, topic: string, group: string): Promise<void> {
-    const settings = [
-      'auto.offset.reset=earliest',
-      'session.timeout.ms=10000',
-      'heartbeat.interval.ms=500',
-    ]
+    const settings = ['auto.offset.reset=earliest', 'session.timeout.ms=10000', 'heartbeat.interval.ms=500']
     settings.push('auto.commit.interval.ms=200', 'partition.assignment.strategy=range')
     const options = settings.flatMap((setting) => ['-X', setting])
     const args = ['-b', this.bootstrap, ...options, '-u', '-f', '%p %o\\n', '-G', group, topic]
@@ -84,9 +74,7 @@ export class KcatClient implements Client {
     createInterface({ input: child.stderr }).on('line', (line) => {
       if (!/^% Group .* rebalanced/.test(line)) return
       const list = /assigned: (.*)$/.exec(line)?.[1] ?? ''
-      member.assigned = [...list.matchAll(/\[(\d+)\]/g)]
-        .map((match) => Number(match[1]))
-        .sort((a, b) => a - b)
+      member.assigned = [...list.matchAll(/\[(\d+)\]/g)].map((match) => Number(match[1])).sort((a, b) => a - b)
     })
   }
 
@@ -127,10 +115,7 @@ function digestOf(output: Buffer): Digest {
   let at = 0
   while (at < output.length) {
     const lineEnd = output.indexOf(10, at)
-    const [keyLength = 0, valueLength = 0] = output
-      .toString('latin1', at, lineEnd)
-      .split(' ')
-      .map(Number)
+    const [keyLength = 0, valueLength = 0] = output.toString('latin1', at, lineEnd).split(' ').map(Number)
     const keyEnd = lineEnd + 1 + Math.max(keyLength, 0)
     const valueEnd = keyEnd + Math.max(valueLength, 0)
     const key = keyLength < 0 ? null : output.subarray(lineEnd + 1, keyEnd)

@@ -38,12 +38,7 @@ export class ObjectServer {
     mkdirSync(this.#attributes, { recursive: true })
     if (!(await isFree(port))) throw new Error(`port ${port} is in use by another program`)
     const out = openSync(this.#logFile, 'a')
-    const [program, ...args] = serverCommands[kind]({
-      directory,
-      port,
-      accessKey: ACCESS_KEY,
-      secretKey: SECRET_KEY,
-    })
+    const [program, ...args] = serverCommands[kind]({ directory, port, accessKey: ACCESS_KEY, secretKey: SECRET_KEY })
     const child = spawn(program, [...args, ...settings], {
       stdio: ['ignore', out, out],
       cwd: directory,

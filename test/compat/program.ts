@@ -1,10 +1,6 @@
 // A program that runs in the background while a test watches what it does.
 
-import {
-  spawn,
-  type ChildProcessWithoutNullStreams,
-  type SpawnOptionsWithoutStdio,
-} from 'node:child_process'
+import { spawn, type ChildProcessWithoutNullStreams, type SpawnOptionsWithoutStdio } from 'node:child_process'
 import type { Readable } from 'node:stream'
 import { ended, sleep } from '../../src/chaos/processes/process.ts'
 import type { Context } from './suite.ts'
@@ -15,19 +11,11 @@ export class Program {
   output = ''
   readonly #child: ChildProcessWithoutNullStreams
 
-  constructor(
-    context: Context,
-    command: string,
-    args: string[],
-    options: SpawnOptionsWithoutStdio = {},
-  ) {
+  constructor(context: Context, command: string, args: string[], options: SpawnOptionsWithoutStdio = {}) {
     this.#child = spawn(command, args, { cwd: context.directory, ...options })
     for (const stream of [this.#child.stdout, this.#child.stderr])
       stream.on('data', (bytes: Buffer) => (this.output += bytes.toString()))
-    this.#child.stdin.on(
-      'error',
-      (error) => (this.output += `writing to ${command}: ${error.message}\n`),
-    )
+    this.#child.stdin.on('error', (error) => (this.output += `writing to ${command}: ${error.message}\n`))
     context.afterSuite(() => this.stop())
   }
 

@@ -91,24 +91,20 @@ export class Prometheus {
 
   /** The answer to an instant query; fails with what Prometheus says where it is not valid. */
   async query(expr: string): Promise<readonly Sample[]> {
-    const { result } = await this.#ask<{ readonly result: readonly Sample[] }>('query', {
-      query: expr,
-    })
+    const { result } = await this.#ask<{ readonly result: readonly Sample[] }>('query', { query: expr })
     return result
   }
 
   async alertRules(): Promise<readonly AlertRule[]> {
-    const { groups } = await this.#ask<{
-      readonly groups: readonly { readonly rules: readonly AlertRule[] }[]
-    }>('rules', { type: 'alert' })
+    const { groups } = await this.#ask<{ readonly groups: readonly { readonly rules: readonly AlertRule[] }[] }>(
+      'rules',
+      { type: 'alert' },
+    )
     return groups.flatMap(({ rules }) => rules)
   }
 
   async targets(): Promise<readonly Target[]> {
-    const { activeTargets } = await this.#ask<{ readonly activeTargets: readonly Target[] }>(
-      'targets',
-      {},
-    )
+    const { activeTargets } = await this.#ask<{ readonly activeTargets: readonly Target[] }>('targets', {})
     return activeTargets
   }
 

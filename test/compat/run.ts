@@ -56,9 +56,7 @@ class Tally {
 async function main(): Promise<number> {
   const unknown = positionals.filter((name) => !suites.some((suite) => suite.name === name))
   if (unknown.length > 0) {
-    console.error(
-      `no such suite: ${unknown.join(', ')}. There are: ${suites.map(({ name }) => name).join(', ')}`,
-    )
+    console.error(`no such suite: ${unknown.join(', ')}. There are: ${suites.map(({ name }) => name).join(', ')}`)
     return 2
   }
   const chosen = suites.filter(({ name }) => positionals.length === 0 || positionals.includes(name))
@@ -67,25 +65,20 @@ async function main(): Promise<number> {
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-compat-'))
   mkdirSync(directory, { recursive: true })
   const server = await newServer(path.join(directory, 'server'))
-  const available = clientNames.filter((name) =>
-    clientNeeds[name].every((need) => !missing.has(need)),
-  )
+  const available = clientNames.filter((name) => clientNeeds[name].every((need) => !missing.has(need)))
   const context = new Context(server, directory, available, {
     records: Number(options.records),
     portBase: options.port === undefined ? undefined : server.port + 2,
   })
   try {
-    console.log(
-      `${server.kind} answers after ${Math.round(await server.start())} ms on ${server.bootstrap}`,
-    )
+    console.log(`${server.kind} answers after ${Math.round(await server.start())} ms on ${server.bootstrap}`)
     for (const suite of chosen)
       if (!suite.needs.some((need) => missing.has(need))) await runSuite(suite, context, tally)
   } finally {
     await context.close()
     await server.stop()
   }
-  if (tally.failed === 0 && options.directory === undefined)
-    rmSync(directory, { recursive: true, force: true })
+  if (tally.failed === 0 && options.directory === undefined) rmSync(directory, { recursive: true, force: true })
   else console.log(`data and logs are in ${directory}`)
   for (const failure of tally.failures) console.log(`failed: ${failure}`)
   console.log(`${tally.passed} passed, ${tally.failed} failed`)
@@ -129,8 +122,7 @@ async function runSuite(suite: Suite, context: Context, tally: Tally): Promise<v
     if (!new RegExp(options.only).test(test.name)) continue
     const line = `${suite.name}: ${test.name}`
     const absent = (test.apis ?? []).filter((key) => !apis.has(key))
-    if (absent.length > 0)
-      console.log(`not yet ${line}: the server does not offer API ${absent.join(', ')}`)
+    if (absent.length > 0) console.log(`not yet ${line}: the server does not offer API ${absent.join(', ')}`)
     else await runTest(line, test, context, tally)
   }
   await context.endSuite()
@@ -150,10 +142,7 @@ async function runTest(line: string, test: Test, context: Context, tally: Tally)
     tally.pass(`${line} (${((Date.now() - startedMs) / 1000).toFixed(1)} s)`)
   } catch (error) {
     const dead = context.server.pid === undefined
-    tally.fail(
-      line,
-      dead ? `${text(error)}\nthe server is gone; it said:\n${context.server.tail()}` : text(error),
-    )
+    tally.fail(line, dead ? `${text(error)}\nthe server is gone; it said:\n${context.server.tail()}` : text(error))
     if (dead) await context.server.start()
   } finally {
     clearTimeout(timer)

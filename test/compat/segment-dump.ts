@@ -28,11 +28,7 @@ export async function dumpedOffsets(java: JavaClient, directory: string): Promis
 
 function checkComplaints(said: string): void {
   // Kafka 4.3 counts the first record of every segment but the first as following offset -1; that is no complaint.
-  const lines = said
-    .split('\n')
-    .filter((line) => !line.startsWith('|') && !/^ +-1 is followed by/.test(line))
-  const complaint = /(is followed by|mismatch|corrupt|out of order|error|larger than)[^\n]*/i.exec(
-    lines.join('\n'),
-  )
+  const lines = said.split('\n').filter((line) => !line.startsWith('|') && !/^ +-1 is followed by/.test(line))
+  const complaint = /(is followed by|mismatch|corrupt|out of order|error|larger than)[^\n]*/i.exec(lines.join('\n'))
   check(complaint === null, `DumpLogSegments complains: ${complaint?.[0] ?? ''}`)
 }

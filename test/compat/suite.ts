@@ -65,12 +65,7 @@ export class Context {
   private portsTaken = 0
   private atSuiteEnd: (() => Promise<void>)[] = []
 
-  constructor(
-    server: Server,
-    directory: string,
-    available: readonly ClientName[],
-    options: ContextOptions,
-  ) {
+  constructor(server: Server, directory: string, available: readonly ClientName[], options: ContextOptions) {
     this.server = server
     this.directory = directory
     this.available = available
@@ -158,11 +153,7 @@ export class Context {
 
   private kafkajs(): kafkajs.Kafka {
     const { Kafka, logLevel } = kafkajs
-    return new Kafka({
-      clientId: 'compat-runner',
-      brokers: [this.server.bootstrap],
-      logLevel: logLevel.NOTHING,
-    })
+    return new Kafka({ clientId: 'compat-runner', brokers: [this.server.bootstrap], logLevel: logLevel.NOTHING })
   }
 
   /** For what a suite started for itself. */
@@ -193,12 +184,7 @@ export function startClient(name: ClientName, bootstrap: string): Client {
       return new HostClient(name, process.execPath, [program('platformatic.ts'), bootstrap])
     case 'java': {
       const classpath = `${javaClasses()}:${path.join(kafkaLibraries, '*')}`
-      const quiet = [
-        '-Dorg.apache.logging.log4j.level=OFF',
-        '-XX:+UseSerialGC',
-        '-XX:TieredStopAtLevel=1',
-        '-Xmx768m',
-      ]
+      const quiet = ['-Dorg.apache.logging.log4j.level=OFF', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx768m']
       return new JavaClient(name, 'java', [...quiet, '-cp', classpath, 'Host', bootstrap])
     }
   }

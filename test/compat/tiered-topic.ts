@@ -83,9 +83,7 @@ export class TieredTopic {
     await waitFor(
       'old records to be in the bucket alone',
       MOVED_MS_MAX,
-      () =>
-        this.cluster.ids.every((id) => this.#firstOnDisk(id).every((first) => first > 0)) ||
-        undefined,
+      () => this.cluster.ids.every((id) => this.#firstOnDisk(id).every((first) => first > 0)) || undefined,
     )
   }
 
@@ -115,10 +113,7 @@ export class TieredTopic {
   /** One of Kafka's own tools; fails unless it ends well. */
   async tool(name: string, args: readonly string[]): Promise<string> {
     const at = ['--bootstrap-server', this.cluster.bootstrap()]
-    const { status, out, err } = await this.#context.java.tool(`org.apache.kafka.tools.${name}`, [
-      ...at,
-      ...args,
-    ])
+    const { status, out, err } = await this.#context.java.tool(`org.apache.kafka.tools.${name}`, [...at, ...args])
     check(status === 0, `${name} ${args.join(' ')} ended with ${status}\n${out}\n${err}`)
     return out
   }

@@ -14,14 +14,8 @@ export function lifecycleTests(charts: Charts): readonly ChartTest[] {
         name: `${version}: an upgrade keeps the secrets, and restarts pods only for another setting`,
         run: () => release.upgrades(),
       },
-      {
-        name: `${version}: what would break a cluster that runs is refused`,
-        run: () => release.refusals(),
-      },
-      {
-        name: `${version}: secrets outlive the release, and the next one takes them`,
-        run: () => release.comesBack(),
-      },
+      { name: `${version}: what would break a cluster that runs is refused`, run: () => release.refusals() },
+      { name: `${version}: secrets outlive the release, and the next one takes them`, run: () => release.comesBack() },
       {
         name: `${version}: the command for renderings that can't see the cluster makes the secrets`,
         run: () => release.withoutLookup(),
@@ -50,10 +44,7 @@ class Lifecycle {
     const generation = await this.#generation()
     await this.#release.helm('upgrade', { lostDirectories: ['x'] })
     assert.equal(await this.#secrets(), secrets)
-    assert.notEqual(
-      await this.#release.get(`secret/${this.#name}-certificate`, '{.data}'),
-      certificate,
-    )
+    assert.notEqual(await this.#release.get(`secret/${this.#name}-certificate`, '{.data}'), certificate)
     assert.equal(await this.#generation(), generation)
     await this.#release.helm('upgrade', { config: { 'num.partitions': 3 } })
     assert.notEqual(await this.#generation(), generation)
@@ -66,10 +57,7 @@ class Lifecycle {
   async refusals(): Promise<void> {
     await this.#release.refuses({ nodes: 5, founders: 5 }, /founded by 3 pods/)
     await this.#release.refuses({ storage: { size: '30Gi' } }, /kubectl patch pvc/)
-    await this.#release.refuses(
-      { storage: { className: 'fast' } },
-      /storage\.className.*chronik backup/,
-    )
+    await this.#release.refuses({ storage: { className: 'fast' } }, /storage\.className.*chronik backup/)
     await this.#release.untilPods(3)
     for (const secret of ['secrets', 'authority']) await this.#losesAndBrings(secret)
   }
@@ -104,9 +92,7 @@ class Lifecycle {
     const { stderr } = await this.#charts.helm(rendering, this.#version)
     const command = /^ {2}(helm template .*)$/m.exec(stderr)?.[1]?.replace('CHART', chart)
     assert.ok(command !== undefined, stderr)
-    const done = await run('sh', ['-c', command], {
-      env: this.#charts.environmentOf(this.#version),
-    })
+    const done = await run('sh', ['-c', command], { env: this.#charts.environmentOf(this.#version) })
     assert.equal(done.code, 0, done.stderr)
     await this.#charts.helmOk([...rendering, '--set', 'secrets=existing'], this.#version)
     const made = await this.#charts.kubectl(['get', 'secret', '-n', 'shop', '-o', 'name'])

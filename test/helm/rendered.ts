@@ -23,26 +23,18 @@ interface KeyRef {
 
 interface Pod {
   readonly terminationGracePeriodSeconds: number
-  readonly topologySpreadConstraints?: readonly {
-    readonly whenUnsatisfiable: string
-    readonly minDomains?: number
-  }[]
+  readonly topologySpreadConstraints?: readonly { readonly whenUnsatisfiable: string; readonly minDomains?: number }[]
   readonly serviceAccountName?: string
   readonly securityContext?: object
   readonly affinity?: {
     readonly podAntiAffinity?: {
-      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly {
-        readonly topologyKey: string
-      }[]
+      readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly { readonly topologyKey: string }[]
       readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly {
         readonly podAffinityTerm: { readonly topologyKey: string }
       }[]
     }
   }
-  readonly volumes?: readonly {
-    readonly name: string
-    readonly secret?: { readonly secretName: string }
-  }[]
+  readonly volumes?: readonly { readonly name: string; readonly secret?: { readonly secretName: string } }[]
   readonly containers: readonly {
     readonly args: readonly string[]
     readonly ports?: readonly { readonly name: string; readonly containerPort: number }[]
@@ -131,10 +123,7 @@ export class Rendered {
     )
   }
 
-  #environmentOf(
-    given: Pod['containers'][number]['env'],
-    index: number,
-  ): Readonly<Record<string, string>> {
+  #environmentOf(given: Pod['containers'][number]['env'], index: number): Readonly<Record<string, string>> {
     const fields: Readonly<Record<string, string>> = {
       'metadata.name': `${this.one('StatefulSet').metadata.name}-${index}`,
       "metadata.labels['apps.kubernetes.io/pod-index']": String(index),
@@ -160,10 +149,7 @@ export class Rendered {
 
 /** Empty where the object has no pods. */
 const templateOf = (object: KubeObject | undefined): PodTemplate =>
-  (object?.spec?.['template'] ?? {
-    metadata: {},
-    spec: { containers: [] },
-  }) as unknown as PodTemplate
+  (object?.spec?.['template'] ?? { metadata: {}, spec: { containers: [] } }) as unknown as PodTemplate
 
 /** As a kubelet does it: `$$` stands for one `$`, and what is unknown stays. */
 const expanded = (text: string, environment: Readonly<Record<string, string>>): string =>

@@ -9,12 +9,7 @@
 import { commandLine } from '../../tools/command-line.ts'
 import { whyMissing } from '../../verify/released/checkout.ts'
 import { installPrograms } from '../kubernetes/plane/install.ts'
-import {
-  endOfWorld,
-  interruptedCode,
-  runInWorld,
-  worldDirectory,
-} from '../kubernetes/plane/namespaces.ts'
+import { endOfWorld, interruptedCode, runInWorld, worldDirectory } from '../kubernetes/plane/namespaces.ts'
 import { startPlane } from '../kubernetes/plane/start.ts'
 import { notRunnable } from '../not-runnable.ts'
 import { Charts } from './charts.ts'
@@ -29,9 +24,7 @@ export interface ChartTest {
   readonly run: () => Promise<void>
 }
 
-const { values: options } = commandLine(import.meta.filename, {
-  options: { only: { type: 'string', default: '' } },
-})
+const { values: options } = commandLine(import.meta.filename, { options: { only: { type: 'string', default: '' } } })
 
 async function main(): Promise<number> {
   const why = whyMissing() ?? (await installPrograms()) ?? (await installTools())
@@ -45,12 +38,7 @@ async function inside(): Promise<number> {
   const charts = new Charts(plane)
   await charts.addTypes()
   const counts = { passed: 0, failed: 0 }
-  const tests = [
-    ...renderingTests(charts),
-    ...lifecycleTests(charts),
-    ...scalingTests(charts),
-    ...upgradeTests(charts),
-  ]
+  const tests = [...renderingTests(charts), ...lifecycleTests(charts), ...scalingTests(charts), ...upgradeTests(charts)]
   for (const { name, run } of tests) {
     if (!new RegExp(options.only, 'i').test(name)) continue
     try {

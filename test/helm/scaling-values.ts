@@ -31,8 +31,7 @@ interface Port {
 const targetsOf = ({ pod }: Rendered, ports: unknown): unknown[] =>
   (ports as Port[]).map(
     ({ port, targetPort = port }) =>
-      pod.containers[0]?.ports?.find((one) => [one.name, one.containerPort].includes(targetPort))
-        ?.containerPort,
+      pod.containers[0]?.ports?.find((one) => [one.name, one.containerPort].includes(targetPort))?.containerPort,
   )
 
 export const accepted: readonly Accepted[] = [
@@ -62,21 +61,14 @@ export const accepted: readonly Accepted[] = [
   },
   {
     name: 'without the values that --reuse-values lacks after an earlier chart',
-    values: {
-      founders: null,
-      shards: null,
-      link: null,
-      outside: { type: 'LoadBalancer', loadBalancers: null },
-    },
+    values: { founders: null, shards: null, link: null, outside: { type: 'LoadBalancer', loadBalancers: null } },
     check: (rendered) => assert.equal(founderIdOf(rendered, 2), 2),
   },
   {
     name: 'each shard is reachable through the Services and the network policy',
     values: { ...perPod(3), shards: 3, networkPolicy: { enabled: true } },
     check: (rendered) => {
-      const [inside = [], outside] = rendered
-        .startOf(1)
-        .listeners.map(({ port }) => [port, port + 1, port + 2])
+      const [inside = [], outside] = rendered.startOf(1).listeners.map(({ port }) => [port, port + 1, port + 2])
       assert.ok(rendered.pod.containers[0]?.args.includes('--shards=3'))
       assert.equal(new Set([inside, outside].flat()).size, 6)
       const ports = (name: string) => rendered.one('Service', name).spec['ports'] as Port[]
@@ -122,9 +114,7 @@ export const accepted: readonly Accepted[] = [
       for (const name of ['log-link', 'log-backup']) {
         const { selector } = rendered.one('Deployment', name).spec
         assert.deepEqual(rendered.one('PodMonitor', name).spec['selector'], selector)
-        assert.ok(
-          JSON.stringify(rendered.one('NetworkPolicy').spec).includes(JSON.stringify(selector)),
-        )
+        assert.ok(JSON.stringify(rendered.one('NetworkPolicy').spec).includes(JSON.stringify(selector)))
       }
     },
   },

@@ -15,36 +15,25 @@ export function scalingTests(charts: Charts): readonly ChartTest[] {
     return { name: `${version}: scaling: ${name}`, run: () => run(release) }
   }
   return [
-    ...helmVersions.map((version) =>
-      test(version, '1 → 5 → 3 keeps the pod template', keepsTemplate),
-    ),
-    test('Helm 4', 'the founders are kept as long as the volumes', (one) =>
-      reinstalls(charts, one),
-    ),
-    test('Helm 4', 'without lookups, Kubernetes guards the founders', (one) =>
-      withoutLookups(charts, one),
-    ),
+    ...helmVersions.map((version) => test(version, '1 → 5 → 3 keeps the pod template', keepsTemplate)),
+    test('Helm 4', 'the founders are kept as long as the volumes', (one) => reinstalls(charts, one)),
+    test('Helm 4', 'without lookups, Kubernetes guards the founders', (one) => withoutLookups(charts, one)),
     ...[1, 5].map((nodes) =>
-      test(
-        'Helm 3',
-        `the chart of 0.2.0 with nodes=${nodes} is upgraded first`,
-        async (release) => {
-          await release.helm('install', { nodes, access: 'open' }, charts.released(RELEASE_0_2))
-          await release.untilPods(nodes)
-          await release.refuses({ nodes: 7, access: 'open' }, /chronik cluster upgrade/)
-          await release.helm('upgrade', { nodes, access: 'open' })
-          const template = await templateOf(release)
-          await release.helm('upgrade', { nodes: 7, access: 'open' })
-          assert.equal(await templateOf(release), template)
-          assert.equal(await foundersOf(release), String(nodes))
-        },
-      ),
+      test('Helm 3', `the chart of 0.2.0 with nodes=${nodes} is upgraded first`, async (release) => {
+        await release.helm('install', { nodes, access: 'open' }, charts.released(RELEASE_0_2))
+        await release.untilPods(nodes)
+        await release.refuses({ nodes: 7, access: 'open' }, /chronik cluster upgrade/)
+        await release.helm('upgrade', { nodes, access: 'open' })
+        const template = await templateOf(release)
+        await release.helm('upgrade', { nodes: 7, access: 'open' })
+        assert.equal(await templateOf(release), template)
+        assert.equal(await foundersOf(release), String(nodes))
+      }),
     ),
   ]
 }
 
-const templateOf = (release: Release): Promise<string> =>
-  release.get(`statefulset/${release.name}`, '{.spec.template}')
+const templateOf = (release: Release): Promise<string> => release.get(`statefulset/${release.name}`, '{.spec.template}')
 
 const foundersOf = (release: Release): Promise<string> =>
   release.get(`configmap/${release.name}-founders`, '{.data.founders}')

@@ -23,8 +23,8 @@ async function upgradesAndDowngrades(charts: Charts, release: Release): Promise<
     release.get(`servicemonitor/${name}`, '{.spec.endpoints[0].authorization.credentials.name}')
   const identity = () =>
     Promise.all(
-      [`secret/${name}-secrets`, `secret/${name}-authority`, `configmap/${name}-founders`].map(
-        (object) => release.get(object, '{.data}'),
+      [`secret/${name}-secrets`, `secret/${name}-authority`, `configmap/${name}-founders`].map((object) =>
+        release.get(object, '{.data}'),
       ),
     )
   await release.helm('install', VALUES, released)

@@ -15,11 +15,7 @@ export interface Refused {
   readonly why: RegExp
 }
 
-const EXTERNAL_ISSUER = {
-  name: 'pca',
-  kind: 'AWSPCAClusterIssuer',
-  group: 'awspca.cert-manager.io',
-}
+const EXTERNAL_ISSUER = { name: 'pca', kind: 'AWSPCAClusterIssuer', group: 'awspca.cert-manager.io' }
 const ROLE = 'arn:aws:iam::123456789012:role/chronik'
 const MONITORED = { monitoring: { serviceMonitor: { enabled: true } } }
 
@@ -36,11 +32,7 @@ export const accepted: readonly Accepted[] = [
     check: (rendered) => {
       const node = rendered.startOf(2)
       assert.deepEqual(
-        node.listeners.map(({ name, securityProtocol, advertisedHost }) => [
-          name,
-          securityProtocol,
-          advertisedHost,
-        ]),
+        node.listeners.map(({ name, securityProtocol, advertisedHost }) => [name, securityProtocol, advertisedHost]),
         [['INSIDE', 'SASL_SSL', 'log-2.shop.svc.cluster.local']],
       )
       assert.equal(node.cluster?.peers?.length, 3)
@@ -51,8 +43,7 @@ export const accepted: readonly Accepted[] = [
       assert.equal(rendered.one('PodDisruptionBudget').spec['maxUnavailable'], 1)
       const [machines, zones] = rendered.pod.topologySpreadConstraints ?? []
       assert.equal(machines?.whenUnsatisfiable, 'DoNotSchedule')
-      const apart =
-        rendered.pod.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution
+      const apart = rendered.pod.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution
       assert.equal(apart?.[0]?.topologyKey, 'kubernetes.io/hostname')
       assert.equal(zones?.whenUnsatisfiable, 'ScheduleAnyway')
     },
@@ -92,17 +83,12 @@ export const accepted: readonly Accepted[] = [
       assert.deepEqual(spec['ipAddresses'], ['127.0.0.1', '10.0.0.7'])
       assert.deepEqual(spec['issuerRef'], { name: 'log', kind: 'Issuer' })
       const authority = rendered.one('Certificate', 'log-authority').spec
-      assert.deepEqual(
-        [authority['isCA'], authority['privateKey']],
-        [true, { rotationPolicy: 'Never' }],
-      )
+      assert.deepEqual([authority['isCA'], authority['privateKey']], [true, { rotationPolicy: 'Never' }])
     },
   },
   {
     name: 'certificates from cert-manager, by an issuer that is there',
-    values: {
-      certificates: { from: 'cert-manager', issuer: { name: 'company', kind: 'ClusterIssuer' } },
-    },
+    values: { certificates: { from: 'cert-manager', issuer: { name: 'company', kind: 'ClusterIssuer' } } },
     check: (rendered) => {
       assert.equal(rendered.all('Issuer').length, 0)
       const { issuerRef } = rendered.one('Certificate').spec
@@ -112,8 +98,7 @@ export const accepted: readonly Accepted[] = [
   {
     name: 'certificates from an external issuer',
     values: { certificates: { from: 'cert-manager', issuer: EXTERNAL_ISSUER } },
-    check: (rendered) =>
-      assert.deepEqual(rendered.one('Certificate').spec['issuerRef'], EXTERNAL_ISSUER),
+    check: (rendered) => assert.deepEqual(rendered.one('Certificate').spec['issuerRef'], EXTERNAL_ISSUER),
   },
   {
     name: 'required zones need three of them, also for five nodes',
@@ -131,9 +116,7 @@ export const accepted: readonly Accepted[] = [
       spread: { machines: 'preferred' },
       affinity: {
         podAntiAffinity: {
-          preferredDuringSchedulingIgnoredDuringExecution: [
-            { weight: 5, podAffinityTerm: { topologyKey: 'rack' } },
-          ],
+          preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 5, podAffinityTerm: { topologyKey: 'rack' } }],
         },
       },
     },
@@ -303,11 +286,7 @@ export const accepted: readonly Accepted[] = [
     name: 'what the Prometheus operator and Grafana take',
     values: {
       monitoring: {
-        serviceMonitor: {
-          enabled: true,
-          labels: { release: 'prometheus' },
-          basicAuthSecret: 'scraper',
-        },
+        serviceMonitor: { enabled: true, labels: { release: 'prometheus' }, basicAuthSecret: 'scraper' },
         rules: { enabled: true },
         dashboard: { enabled: true },
       },
@@ -362,10 +341,7 @@ export const accepted: readonly Accepted[] = [
     check: (rendered) => {
       const { labels } = rendered.one('StatefulSet').template.metadata
       assert.deepEqual([labels?.['team'], labels?.['app.kubernetes.io/name']], ['shop', 'chronik'])
-      assert.equal(
-        rendered.one('ConfigMap', 'log-lost-directories').data?.['names'],
-        'LxZYew86jHM3wLLlivjPIw,b',
-      )
+      assert.equal(rendered.one('ConfigMap', 'log-lost-directories').data?.['names'], 'LxZYew86jHM3wLLlivjPIw,b')
       assert.equal(rendered.all('ServiceAccount').length, 0)
     },
   },
@@ -390,9 +366,6 @@ export const refused: readonly Refused[] = [
     values: { outside: { type: 'NodePort', hosts: ['a'], externalTrafficPolicy: 'Local' } },
     why: /only on the machine of its pod/,
   },
-  {
-    values: { serviceAccount: { name: 'own', annotations: { a: 'b' } } },
-    why: /annotate the existing/,
-  },
+  { values: { serviceAccount: { name: 'own', annotations: { a: 'b' } } }, why: /annotate the existing/ },
   { values: { secrets: 'helm' }, why: /can't see what the cluster has/ },
 ]

@@ -57,9 +57,7 @@ export async function unpackSystem(directory: string, architecture?: string): Pr
   mkdirSync(path.dirname(directory), { recursive: true })
   const options = [`--include=${PACKAGES}`, `--extract-hook=${NOTE_PACKAGES}`]
   if (architecture !== undefined) options.push(`--architectures=${architecture}`)
-  await runOk('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], {
-    timeoutMs: 240_000,
-  })
+  await runOk('mmdebstrap', ['--variant=extract', ...options, RELEASE, directory], { timeoutMs: 240_000 })
 }
 
 /** Returns why it can't be installed, or undefined. */

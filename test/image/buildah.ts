@@ -9,21 +9,13 @@ const BUILD_MS_MAX = 600_000
 
 /** Runs it with a storage of our own; gives what it prints. */
 export async function buildah(...args: readonly string[]): Promise<string> {
-  const places = [
-    '--root',
-    path.join(cacheDirectory, 'storage'),
-    '--runroot',
-    path.join(cacheDirectory, 'run'),
-  ]
+  const places = ['--root', path.join(cacheDirectory, 'storage'), '--runroot', path.join(cacheDirectory, 'run')]
   const all = [...places, '--storage-driver', 'vfs', ...args]
   return (await runOk('buildah', all, { timeoutMs: BUILD_MS_MAX })).stdout.toString().trim()
 }
 
 /** Calls `use` with a container of this image, which goes afterwards. */
-export async function inContainer<T>(
-  image: string,
-  use: (container: string) => Promise<T>,
-): Promise<T> {
+export async function inContainer<T>(image: string, use: (container: string) => Promise<T>): Promise<T> {
   const container = await buildah('from', image)
   try {
     return await use(container)

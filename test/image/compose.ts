@@ -25,8 +25,6 @@ export function provideCompose(): Promise<string | undefined> {
 export async function composeServices(): Promise<Readonly<Record<string, Service>>> {
   const args = ['--file', file, 'config', '--format', 'json']
   const { stdout } = await runOk(path.join(directory, 'bin', 'docker-compose'), args)
-  const project = JSON.parse(stdout.toString()) as {
-    readonly services: Readonly<Record<string, Service>>
-  }
+  const project = JSON.parse(stdout.toString()) as { readonly services: Readonly<Record<string, Service>> }
   return project.services
 }

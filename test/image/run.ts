@@ -31,8 +31,6 @@ if (why !== undefined) process.exit(notRunnable(why))
 await imageRoot()
 await emulatedRoot()
 const tests = [process.execPath, path.join(import.meta.dirname, 'tests.ts')]
-const world = spawn('unshare', [...WORLD, '/bin/sh', '-c', FIRST, 'world', ...tests], {
-  stdio: 'inherit',
-})
+const world = spawn('unshare', [...WORLD, '/bin/sh', '-c', FIRST, 'world', ...tests], { stdio: 'inherit' })
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => world.kill('SIGKILL'))
 world.on('exit', (code) => (process.exitCode = code ?? 1))

@@ -102,10 +102,7 @@ describe('what it holds', () => {
     const whole = sizeOf(image.directory)
     const sizes = Object.entries(parts).map(
       ([name, paths]) =>
-        [
-          name,
-          paths.reduce((sum, file) => sum + sizeOf(path.join(image.directory, file)), 0),
-        ] as const,
+        [name, paths.reduce((sum, file) => sum + sizeOf(path.join(image.directory, file)), 0)] as const,
     )
     for (const [name, size] of [...sizes, ['whole', whole] as const]) {
       console.log(`${(size / MB).toFixed(1).padStart(7)} MB  ${name}`)
@@ -135,10 +132,7 @@ describe('a container', () => {
   test('says what to add where the address for clients is missing', async () => {
     const container = engine.start({ volumes: volumeOf('no-address') })
     assert.equal(await container.ended, 2)
-    assert.match(
-      container.output,
-      /^chronik: .* add -e CHRONIK_ADVERTISED_KAFKA=localhost:9092 .*\n$/,
-    )
+    assert.match(container.output, /^chronik: .* add -e CHRONIK_ADVERTISED_KAFKA=localhost:9092 .*\n$/)
   })
 
   test('says whose the volume must be', async () => {
@@ -206,11 +200,7 @@ test('the services of compose.yaml are a cluster that the host reaches', async (
     await node.said('is ready')
     const [, ...check] = healthcheck?.test ?? []
     // An engine asks again, too: a node is not ready during an election.
-    await waitFor(
-      'a healthy node',
-      60_000,
-      async () => (await node.execute(...check)).code === 0 || undefined,
-    )
+    await waitFor('a healthy node', 60_000, async () => (await node.execute(...check)).code === 0 || undefined)
   }
   const brokers = ['localhost:19092', 'localhost:29092', 'localhost:39092']
   await produce('from the host', ...brokers)

@@ -34,9 +34,7 @@ async function main(): Promise<number> {
     for (const { name, about } of scenarios) console.log(`${name.padEnd(20)} ${about}`)
     return 0
   }
-  const wanted = options.shell
-    ? [shell.name]
-    : (options.scenario ?? scenarios.map(({ name }) => name))
+  const wanted = options.shell ? [shell.name] : (options.scenario ?? scenarios.map(({ name }) => name))
   const chosen = wanted.map(scenarioOf)
   const unknown = wanted.filter((_, index) => chosen[index] === undefined)
   if (unknown.length > 0) {
@@ -61,9 +59,7 @@ async function main(): Promise<number> {
   console.log(`${counts.passed} passed, ${counts.failed} failed`)
   if (counts.failed > 0) return 1
   if (skipped.length === 0) return 0
-  return notRunnable(
-    `${skipped.length} of ${chosen.length} scenarios can't run, such as ${skipped[0]}`,
-  )
+  return notRunnable(`${skipped.length} of ${chosen.length} scenarios can't run, such as ${skipped[0]}`)
 }
 
 async function play(scenario: Scenario): Promise<'passed' | 'failed' | 'interrupted'> {

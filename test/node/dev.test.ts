@@ -45,9 +45,7 @@ async function tell({ directory }: Dev, ...args: readonly string[]): Promise<str
 }
 
 async function nodesOf(dev: Dev): Promise<{ pid: number | null; ready: boolean }[]> {
-  const status = JSON.parse(await tell(dev, 'status', '--json')) as {
-    nodes: { pid: number | null; ready: boolean }[]
-  }
+  const status = JSON.parse(await tell(dev, 'status', '--json')) as { nodes: { pid: number | null; ready: boolean }[] }
   return status.nodes
 }
 
@@ -78,56 +76,46 @@ test('Ctrl-C stops all of it within 2 s; the data stays', { timeout: 60_000 }, a
   assert.deepEqual(await again.process.stop('SIGTERM'), { code: 0, signal: null })
 })
 
-test(
-  'what was written before all were killed is there when they are back',
-  { timeout: 120_000 },
-  async () => {
-    const dev = await startDev('killed', 3)
-    const environment = { CHRONIK_BOOTSTRAP: dev.kafka, CHRONIK_CLUSTER_HTTP: dev.http }
-    const run = async (args: readonly string[], input = ''): Promise<string> => {
-      const env = { ...withoutRunner(process.env), ...environment }
-      const running = promisify(execFile)(chronik, [...args, '--timeout', '60'], { env })
-      running.child.stdin?.end(input)
-      return (await running).stdout
-    }
-    await run(['topic', 'create', 'orders', '--replication-factor', '3'])
-    await run(['produce', 'orders'], 'one\ntwo\n')
-    await tell(dev, 'kill', 'all')
-    assert.deepEqual(await pids(dev), [])
-    await tell(dev, 'restart', 'all')
-    while (!(await nodesOf(dev)).every(({ ready }) => ready)) await sleep(100)
-    assert.equal(await run(['consume', 'orders', '--until-end']), 'one\ntwo\n')
-    const status = JSON.parse(await run(['cluster', 'status', '--json'])) as {
-      nodes: { nodeId: number; replicas: number }[]
-    }
-    const replicas = status.nodes.map((node) => [node.nodeId, node.replicas])
-    assert.deepEqual(replicas, [
-      [1, 1],
-      [2, 1],
-      [3, 1],
-    ])
-    await dev.process.stop()
-  },
-)
+test('what was written before all were killed is there when they are back', { timeout: 120_000 }, async () => {
+  const dev = await startDev('killed', 3)
+  const environment = { CHRONIK_BOOTSTRAP: dev.kafka, CHRONIK_CLUSTER_HTTP: dev.http }
+  const run = async (args: readonly string[], input = ''): Promise<string> => {
+    const env = { ...withoutRunner(process.env), ...environment }
+    const running = promisify(execFile)(chronik, [...args, '--timeout', '60'], { env })
+    running.child.stdin?.end(input)
+    return (await running).stdout
+  }
+  await run(['topic', 'create', 'orders', '--replication-factor', '3'])
+  await run(['produce', 'orders'], 'one\ntwo\n')
+  await tell(dev, 'kill', 'all')
+  assert.deepEqual(await pids(dev), [])
+  await tell(dev, 'restart', 'all')
+  while (!(await nodesOf(dev)).every(({ ready }) => ready)) await sleep(100)
+  assert.equal(await run(['consume', 'orders', '--until-end']), 'one\ntwo\n')
+  const status = JSON.parse(await run(['cluster', 'status', '--json'])) as {
+    nodes: { nodeId: number; replicas: number }[]
+  }
+  const replicas = status.nodes.map((node) => [node.nodeId, node.replicas])
+  assert.deepEqual(replicas, [
+    [1, 1],
+    [2, 1],
+    [3, 1],
+  ])
+  await dev.process.stop()
+})
 
-test(
-  'nodes end when their supervisor is killed, and it can start again',
-  { timeout: 60_000 },
-  async () => {
-    for (const paused of [false, true]) {
-      const dev = await startDev(`orphans-${paused}`, 1)
-      const left = await pids(dev)
-      if (paused) await tell(dev, 'pause', '1')
-      // The supervisor alone, not its group.
-      process.kill(dev.process.child.pid ?? assert.fail('no pid'), 'SIGKILL')
-      const again = await new NodeProcess(chronik, dev.process.child.spawnargs.slice(1), {
-        group: true,
-      }).ready()
-      await allGone(left, 0)
-      await again.stop()
-    }
-  },
-)
+test('nodes end when their supervisor is killed, and it can start again', { timeout: 60_000 }, async () => {
+  for (const paused of [false, true]) {
+    const dev = await startDev(`orphans-${paused}`, 1)
+    const left = await pids(dev)
+    if (paused) await tell(dev, 'pause', '1')
+    // The supervisor alone, not its group.
+    process.kill(dev.process.child.pid ?? assert.fail('no pid'), 'SIGKILL')
+    const again = await new NodeProcess(chronik, dev.process.child.spawnargs.slice(1), { group: true }).ready()
+    await allGone(left, 0)
+    await again.stop()
+  }
+})
 
 test('a secured cluster lets in whom its lines to paste make', { timeout: 60_000 }, async () => {
   const paste = async (dev: Dev): Promise<string> => {

@@ -61,11 +61,7 @@ test('kafkajs writes and @platformatic/kafka reads, each by its certificate', as
     const other = new Producer({ ...base, serializers: stringSerializers })
     await other.send({ messages: [{ topic: TOPIC, value: 'from platformatic' }] })
     await other.close()
-    const consumer = new Consumer({
-      ...base,
-      groupId: 'readers',
-      deserializers: stringDeserializers,
-    })
+    const consumer = new Consumer({ ...base, groupId: 'readers', deserializers: stringDeserializers })
     const stream = await consumer.consume({ topics: [TOPIC], mode: 'earliest' })
     const read: string[] = []
     for await (const { value } of stream) {

@@ -15,9 +15,7 @@ const user = { name: 'admin', password: 'a,b=c ü' }
 
 async function start(
   t: TestContext,
-  config: Readonly<Record<string, string>> = {
-    'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512',
-  },
+  config: Readonly<Record<string, string>> = { 'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-256,SCRAM-SHA-512' },
 ): Promise<string> {
   const node = await Chronik.start({
     listeners: [{ name: NAME, securityProtocol: NAME, host: '127.0.0.1', port: 0 }],
@@ -60,10 +58,7 @@ test('@platformatic/kafka logs in with each mechanism', async (t) => {
     const admin = new Admin(options(mechanism, user.password))
     await admin.createTopics({ topics: [mechanism] })
     await admin.close()
-    const producer = new Producer({
-      ...options(mechanism, user.password),
-      serializers: stringSerializers,
-    })
+    const producer = new Producer({ ...options(mechanism, user.password), serializers: stringSerializers })
     const sent = await producer.send({ messages: [{ topic: mechanism, value: 'a' }] })
     assert.equal(sent.offsets?.[0]?.offset, 0n)
     await producer.close()
@@ -86,27 +81,16 @@ test('both log in with a token of an identity provider', async (t) => {
     'sasl.oauthbearer.expected.audience': 'kafka',
   })
   const tokenFor = (aud: string): string => {
-    const parts = [
-      { alg: 'ES256' },
-      { sub: 'orders', aud, exp: Math.floor(Date.now() / 1000) + 60 },
-    ]
-    const text = parts
-      .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
-      .join('.')
-    const signature = sign('sha256', Buffer.from(text), {
-      key: privateKey,
-      dsaEncoding: 'ieee-p1363',
-    })
+    const parts = [{ alg: 'ES256' }, { sub: 'orders', aud, exp: Math.floor(Date.now() / 1000) + 60 }]
+    const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.')
+    const signature = sign('sha256', Buffer.from(text), { key: privateKey, dsaEncoding: 'ieee-p1363' })
     return `${text}.${signature.toString('base64url')}`
   }
   const admin = (token: string): kafkajs.Admin => {
     const { Kafka, logLevel } = kafkajs
     return new Kafka({
       brokers: [bootstrap],
-      sasl: {
-        mechanism: 'oauthbearer',
-        oauthBearerProvider: () => Promise.resolve({ value: token }),
-      },
+      sasl: { mechanism: 'oauthbearer', oauthBearerProvider: () => Promise.resolve({ value: token }) },
       retry: { retries: 0 },
       logLevel: logLevel.NOTHING,
     }).admin()

@@ -80,18 +80,13 @@ export class NodeProcess {
 
 /** `chronik start` from this checkout, HTTP off unless asked for. */
 export function startNode(...args: readonly string[]): NodeProcess {
-  const http = args.some((arg) => arg === '--http' || arg === '--port-base')
-    ? []
-    : ['--http', 'off']
+  const http = args.some((arg) => arg === '--http' || arg === '--port-base') ? [] : ['--http', 'off']
   return new NodeProcess(join(root, 'bin', 'chronik'), ['start', ...http, ...args])
 }
 
 /** The test runner and `npm test` mark the environment of tests; what we start is none, and keeps its compiled code as for a user. */
 export function withoutRunner(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  const rest = {
-    ...environment,
-    PATH: `${join(root, 'node_modules', '.bin')}:${environment['PATH'] ?? ''}`,
-  }
+  const rest = { ...environment, PATH: `${join(root, 'node_modules', '.bin')}:${environment['PATH'] ?? ''}` }
   for (const name of ['NODE_TEST_CONTEXT', 'NODE_COMPILE_CACHE']) {
     delete (rest as Record<string, unknown>)[name]
   }

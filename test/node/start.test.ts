@@ -22,9 +22,7 @@ const run = promisify(execFile)
 
 async function readAll(port: number): Promise<string> {
   const args = ['consume', QUICKSTART_TOPIC, '-b', `127.0.0.1:${port}`, '--until-end', '--quiet']
-  const { stdout } = await run(join(root, 'bin', 'chronik'), args, {
-    env: withoutRunner(process.env),
-  })
+  const { stdout } = await run(join(root, 'bin', 'chronik'), args, { env: withoutRunner(process.env) })
   return stdout
 }
 
@@ -35,30 +33,26 @@ async function paste(port: number): Promise<void> {
   await run('sh', ['-c', hint.text], { cwd: root, env })
 }
 
-test(
-  'the lines for Node work; what they wrote outlives a stop and a kill',
-  { timeout: 60_000 },
-  async () => {
-    const port = await freePorts(1)
-    const args = ['--data-dir', join(folder, 'data'), '--kafka', `127.0.0.1:${port}`]
-    const first = await startNode(...args).ready()
-    assert.match(first.stdout, /data \(new\)/)
-    await paste(port)
-    const startedMs = performance.now()
-    assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null })
-    assert.ok(performance.now() - startedMs < 2_000, 'stopping took too long')
+test('the lines for Node work; what they wrote outlives a stop and a kill', { timeout: 60_000 }, async () => {
+  const port = await freePorts(1)
+  const args = ['--data-dir', join(folder, 'data'), '--kafka', `127.0.0.1:${port}`]
+  const first = await startNode(...args).ready()
+  assert.match(first.stdout, /data \(new\)/)
+  await paste(port)
+  const startedMs = performance.now()
+  assert.deepEqual(await first.stop('SIGINT'), { code: 0, signal: null })
+  assert.ok(performance.now() - startedMs < 2_000, 'stopping took too long')
 
-    const second = await startNode(...args, '--hints').ready()
-    assert.match(second.stdout, /data \(kept from an earlier start\)/)
-    assert.ok(second.stdout.includes(quickstarts(`127.0.0.1:${port}`)[0]?.text ?? 'nothing'))
-    await paste(port)
-    await second.stop('SIGKILL')
+  const second = await startNode(...args, '--hints').ready()
+  assert.match(second.stdout, /data \(kept from an earlier start\)/)
+  assert.ok(second.stdout.includes(quickstarts(`127.0.0.1:${port}`)[0]?.text ?? 'nothing'))
+  await paste(port)
+  await second.stop('SIGKILL')
 
-    const third = await startNode(...args).ready()
-    assert.equal(await readAll(port), 'hello from Node\nhello from Node\n')
-    assert.deepEqual(await third.stop(), { code: 0, signal: null })
-  },
-)
+  const third = await startNode(...args).ready()
+  assert.equal(await readAll(port), 'hello from Node\nhello from Node\n')
+  assert.deepEqual(await third.stop(), { code: 0, signal: null })
+})
 
 test('a port in use is named with what to do', { timeout: 20_000 }, async () => {
   const port = await freePorts(1)
@@ -66,28 +60,21 @@ test('a port in use is named with what to do', { timeout: 20_000 }, async () => 
   const node = startNode('--data-dir', join(folder, 'port'), '--kafka', `127.0.0.1:${port}`)
   assert.deepEqual(await node.ended, { code: 1, signal: null })
   other.close()
-  assert.match(
-    node.stderr,
-    new RegExp(`127\\.0\\.0\\.1:${port} is in use by another program; .*--kafka`),
-  )
+  assert.match(node.stderr, new RegExp(`127\\.0\\.0\\.1:${port} is in use by another program; .*--kafka`))
 })
 
-test(
-  'a second node on one data directory is refused, naming the first',
-  { timeout: 20_000 },
-  async () => {
-    const args = ['--data-dir', join(folder, 'shared'), '--kafka']
-    const first = await startNode(...args, `127.0.0.1:${await freePorts(1)}`).ready()
-    const samePort = /--kafka (\S+)/.exec(first.child.spawnargs.join(' '))?.[1] ?? ''
-    for (const address of [`127.0.0.1:${await freePorts(1)}`, samePort]) {
-      const second = startNode(...args, address)
-      assert.deepEqual(await second.ended, { code: 1, signal: null })
-      const said = new RegExp(`shared is in use, held by process ${first.child.pid};`)
-      assert.match(second.stderr, said)
-    }
-    await first.stop()
-  },
-)
+test('a second node on one data directory is refused, naming the first', { timeout: 20_000 }, async () => {
+  const args = ['--data-dir', join(folder, 'shared'), '--kafka']
+  const first = await startNode(...args, `127.0.0.1:${await freePorts(1)}`).ready()
+  const samePort = /--kafka (\S+)/.exec(first.child.spawnargs.join(' '))?.[1] ?? ''
+  for (const address of [`127.0.0.1:${await freePorts(1)}`, samePort]) {
+    const second = startNode(...args, address)
+    assert.deepEqual(await second.ended, { code: 1, signal: null })
+    const said = new RegExp(`shared is in use, held by process ${first.child.pid};`)
+    assert.match(second.stderr, said)
+  }
+  await first.stop()
+})
 
 test('health is answered over HTTP', { timeout: 20_000 }, async () => {
   const port = await freePorts(1)

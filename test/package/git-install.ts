@@ -25,9 +25,7 @@ test('npm installs what was committed last from git', { timeout: 600_000 }, (con
     })
   writeFileSync(join(app, 'package.json'), '{ "private": true }')
   run('npm', 'install', '--no-audit', '--no-fund', `git+${pathToFileURL(root).href}`)
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-    version: string
-  }
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
   const main = join(app, 'node_modules', 'chronik', 'dist', 'cli', 'main.js')
   assert.equal(run(process.execPath, main, '--version'), `${version}\n`)
 })

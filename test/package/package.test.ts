@@ -157,9 +157,7 @@ describe('the package', () => {
     ]) {
       assert.ok(files.includes(file), `${file} is missing`)
     }
-    const strange = files.filter((file) =>
-      /\.test\.|(^|\/)(testing|contract|sim|fixtures)(\/|$)|\.stamp/.test(file),
-    )
+    const strange = files.filter((file) => /\.test\.|(^|\/)(testing|contract|sim|fixtures)(\/|$)|\.stamp/.test(file))
     assert.deepEqual(strange, [])
   })
 
@@ -168,9 +166,7 @@ describe('the package', () => {
     const sources = parts
       .filter((file) => file.endsWith('.js'))
       .flatMap((file) => [
-        ...readFileSync(join(installed, 'dist', file), 'utf8').matchAll(
-          /^\/\/ ([\w-]+\/\S+\.ts)$/gm,
-        ),
+        ...readFileSync(join(installed, 'dist', file), 'utf8').matchAll(/^\/\/ ([\w-]+\/\S+\.ts)$/gm),
       ])
       .map((match) => match[1] ?? '')
     assert.ok(sources.includes('src/chaos/perform.ts'))
@@ -188,9 +184,7 @@ describe('the package', () => {
   })
 
   test('knows its version', () => {
-    const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
-      version: string
-    }
+    const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
     assert.equal(run(app, 'npx', 'chronik', '--version'), `${version}\n`)
   })
 
@@ -206,9 +200,7 @@ describe('the package', () => {
       /^src\/(chaos|client|cli\/dev|cli\/commands\/(?!start)|env\/node\/node-http)/.test(source),
     )
     assert.deepEqual(others, [])
-    const packages = files.flatMap(
-      (file) => /node_modules\/(?!chronik\/)(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [],
-    )
+    const packages = files.flatMap((file) => /node_modules\/(?!chronik\/)(@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? [])
     const used = new Set(packages.map((name) => name.replace(/^node_modules\//, '')))
     used.forEach((name) => assert.match(name, /^@node-rs\/crc32(-.*)?$/))
   })
@@ -249,10 +241,7 @@ describe('the package', () => {
   test('where only an older Node is, it is told which command brings a newer one', () => {
     const main = join(installed, 'dist', 'cli', 'main.js')
     const said = spawnSync(process.execPath, ['--import', olderNode(), main], { encoding: 'utf8' })
-    assert.match(
-      said.stderr,
-      /^chronik: needs Node 24 or newer; this is v20\.0\.0 \([^;]*\); install it .*\n$/,
-    )
+    assert.match(said.stderr, /^chronik: needs Node 24 or newer; this is v20\.0\.0 \([^;]*\); install it .*\n$/)
     assert.equal(said.status, 1)
     const embed = `await (await import('chronik')).Chronik.start()`
     const embedding = ['--import', olderNode(), '--input-type=module', '--eval', embed]

@@ -290,9 +290,7 @@ export async function nextAcknowledgement(
     }
     if (first < Infinity) return first
     if (nowMs() > endMs) {
-      throw new Error(
-        `${driver.name}: no acknowledgement on partition ${partition} for ${timeoutMs} ms`,
-      )
+      throw new Error(`${driver.name}: no acknowledgement on partition ${partition} for ${timeoutMs} ms`)
     }
     await sleep(2)
   }

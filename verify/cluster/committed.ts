@@ -49,8 +49,7 @@ export class CommittedWatch {
       if (behind.length === 0) return ends
       if (nowMs() > untilMs) {
         const list = behind.map(
-          ({ partition, offset }) =>
-            `${this.#latest[partition] ?? 'nothing'} of ${offset} in partition ${partition}`,
+          ({ partition, offset }) => `${this.#latest[partition] ?? 'nothing'} of ${offset} in partition ${partition}`,
         )
         throw new Error(`within ${timeoutMs} ms ${group} committed only ${list.join(', ')}`)
       }

@@ -31,10 +31,7 @@ export class Figures {
 }
 
 /** Columns aligned: the first to the left, numbers to the right. */
-export function table(
-  head: readonly string[],
-  rows: readonly (readonly (string | number)[])[],
-): string[] {
+export function table(head: readonly string[], rows: readonly (readonly (string | number)[])[]): string[] {
   const all = [head, ...rows]
   const widths = head.map((_, i) => Math.max(...all.map((row) => String(row[i] ?? '').length)))
   return all.map((row) => {

@@ -58,9 +58,7 @@ export class Group {
       const shares = [...this.#has.values()]
       const all = shares.flat()
       const isWhole = all.length === partitions && new Set(all).size === partitions
-      return isWhole && shares.filter(({ length }) => length > 0).length === members
-        ? true
-        : undefined
+      return isWhole && shares.filter(({ length }) => length > 0).length === members ? true : undefined
     })
   }
 
@@ -92,9 +90,7 @@ export class Group {
     // The same runtime as the client's load has.
     const [runtime, ...flags] = clients[client].command().slice(0, -1) as [string, ...string[]]
     const command: readonly [string, ...string[]] =
-      program === undefined
-        ? [process.execPath, programHere('member.ts')]
-        : [runtime, ...flags, programHere(program)]
+      program === undefined ? [process.execPath, programHere('member.ts')] : [runtime, ...flags, programHere(program)]
     const member = new LineProgram({
       name: `the member ${name}`,
       command: [...place(command), bootstrap, topic, group, name],
@@ -119,9 +115,7 @@ export class Group {
   #given(name: string, [partition, ...rest]: readonly string[]): void {
     const { topic, group } = this.#options
     const records = rest.flatMap((value, i) =>
-      i % 2 === 0
-        ? []
-        : [{ topic, partition: Number(partition), offset: Number(rest[i - 1]), value }],
+      i % 2 === 0 ? [] : [{ topic, partition: Number(partition), offset: Number(rest[i - 1]), value }],
     )
     this.#givenMs.push(nowMs())
     this.#recorder.note(name, { kind: 'poll', group, records })

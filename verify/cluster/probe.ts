@@ -25,11 +25,7 @@ const BACKOFF_MS_MAX = 50
 const ANSWER_MS_MAX = 400
 
 /** Milliseconds until the acknowledgement; throws ProduceError when none came in time. */
-export async function probe(
-  env: ClientEnv,
-  recorder: Recorder,
-  options: ProbeOptions,
-): Promise<number> {
+export async function probe(env: ClientEnv, recorder: Recorder, options: ProbeOptions): Promise<number> {
   const { topic, partition, name, timeoutMs } = options
   const startedMs = nowMs()
   const cluster = new Cluster(env, {

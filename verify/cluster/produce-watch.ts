@@ -2,11 +2,7 @@
 // under way in a partition, and each refusal. Clients tell little of this, and each in its own way.
 
 import { ErrorCode, errorName } from '../../src/protocol/error-codes.ts'
-import {
-  decodeRequestHead,
-  decodeRequestHeader,
-  peekCorrelationId,
-} from '../../src/protocol/headers.ts'
+import { decodeRequestHead, decodeRequestHeader, peekCorrelationId } from '../../src/protocol/headers.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { decodeRequest, decodeResponse } from '../../src/protocol/requests.ts'
 import {

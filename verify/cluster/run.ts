@@ -64,8 +64,7 @@ function jobs(): Job[] {
       throw new Error(`${name} is for ${scenario.nodes.join(', ')} nodes`)
     }
     const chosen = chosenClients(scenario)
-    const runs =
-      scenario.clientsTogether === undefined ? chosen.map((client) => [client]) : [chosen]
+    const runs = scenario.clientsTogether === undefined ? chosen.map((client) => [client]) : [chosen]
     return runs.map((together) => ({ scenario, clients: together, nodes, repeat }))
   })
 }
@@ -99,11 +98,7 @@ async function missingNeeds(all: readonly Job[]): Promise<Map<string, string>> {
   return missing
 }
 
-async function runJob(
-  job: Job,
-  directory: string,
-  missing: ReadonlyMap<string, string>,
-): Promise<Result> {
+async function runJob(job: Job, directory: string, missing: ReadonlyMap<string, string>): Promise<Result> {
   const { scenario, nodes, repeat } = job
   console.log(`=== ${title(job)}`)
   const startedMs = performance.now()
@@ -146,8 +141,7 @@ function title({ scenario, clients: together, nodes, repeat }: Job): string {
 
 async function main(): Promise<boolean> {
   if (options.list) {
-    for (const { name, what, nodes } of scenarios)
-      console.log(`${name.padEnd(14)} ${what} (${nodes.join(', ')} nodes)`)
+    for (const { name, what, nodes } of scenarios) console.log(`${name.padEnd(14)} ${what} (${nodes.join(', ')} nodes)`)
     return true
   }
   const all = jobs()

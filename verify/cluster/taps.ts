@@ -55,9 +55,7 @@ export class Taps {
     for (const socket of this.#sockets) socket.destroy()
     this.#lines?.toNodes.close()
     this.#lines?.toClients.close()
-    await Promise.all(
-      this.#servers.map((server) => new Promise((resolve) => server.close(resolve))),
-    )
+    await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))))
   }
 
   #listen(id: number): Promise<void> {

@@ -25,21 +25,15 @@ export async function restartWithLongLog(
   cycles: number,
 ): Promise<boolean> {
   const driver = await compiled('driver')
-  await withClusterAt(nodeEnv(), server.bootstrap, (cluster) =>
-    createTopic(cluster, { name: topic, partitions: 1 }),
-  )
+  await withClusterAt(nodeEnv(), server.bootstrap, (cluster) => createTopic(cluster, { name: topic, partitions: 1 }))
   const servedMs: number[] = []
   let end = -1
   for (let cycle = 1; cycle <= cycles; cycle++) {
     const target = cycle === 1 ? bytes : 0
-    const load = spawn(
-      driver,
-      [server.bootstrap, topic, 'seconds=3600', 'producer.message.timeout.ms=3600000'],
-      { stdio: 'ignore' },
-    )
-    await waitFor(`${bytes} bytes of log`, 600_000, () =>
-      logBytes(directory) >= target ? true : undefined,
-    )
+    const load = spawn(driver, [server.bootstrap, topic, 'seconds=3600', 'producer.message.timeout.ms=3600000'], {
+      stdio: 'ignore',
+    })
+    await waitFor(`${bytes} bytes of log`, 600_000, () => (logBytes(directory) >= target ? true : undefined))
     await sleep(500)
     await server.kill()
     load.kill('SIGKILL')
@@ -64,8 +58,7 @@ export async function restartWithLongLog(
 function logBytes(directory: string): number {
   let sum = 0
   for (const name of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    if (name.includes(`${topic}-0`) && name.endsWith('.log'))
-      sum += statSync(path.join(directory, name)).size
+    if (name.includes(`${topic}-0`) && name.endsWith('.log')) sum += statSync(path.join(directory, name)).size
   }
   return sum
 }
@@ -74,14 +67,8 @@ function logBytes(directory: string): number {
 function latestOffset(port: number): Promise<number> {
   const version = 5
   const partition = { partitionIndex: 0, currentLeaderEpoch: -1, timestamp: -1 }
-  const body = {
-    replicaId: -1,
-    isolationLevel: 0,
-    topics: [{ name: topic, partitions: [partition] }],
-  }
-  const request = Buffer.concat(
-    encodeRequest(listOffsets, version, { correlationId: 1, clientId: 'kill' }, body),
-  )
+  const body = { replicaId: -1, isolationLevel: 0, topics: [{ name: topic, partitions: [partition] }] }
+  const request = Buffer.concat(encodeRequest(listOffsets, version, { correlationId: 1, clientId: 'kill' }, body))
   return new Promise((resolve, reject) => {
     const splitter = new FrameSplitter({ frameBytesMax: 1 << 20 })
     const socket = connect({ port, host: '127.0.0.1', noDelay: true })

@@ -18,11 +18,7 @@ import { ChronikServer, type Server } from '../../src/chaos/processes/server.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { Driver } from '../../src/chaos/clients/driver.ts'
-import {
-  idempotentClient,
-  systemPython,
-  type ClientKind,
-} from '../../src/chaos/clients/load-clients.ts'
+import { idempotentClient, systemPython, type ClientKind } from '../../src/chaos/clients/load-clients.ts'
 import { keepEvidence } from '../../src/chaos/evidence.ts'
 import { Recorder } from '../../src/chaos/history/recorder.ts'
 import { over } from '../../src/chaos/processes/over.ts'
@@ -59,27 +55,20 @@ const client: ClientKind = {
 const ACKNOWLEDGED_MS_MAX = 60_000
 
 async function main(): Promise<boolean> {
-  const why =
-    (await provide('confluent')) ?? (options.server === 'kafka' ? await provide('java') : undefined)
+  const why = (await provide('confluent')) ?? (options.server === 'kafka' ? await provide('java') : undefined)
   if (why !== undefined) throw new Error(why)
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-kill-'))
   mkdirSync(directory, { recursive: true })
   const port = Number(options.port)
   const home = { directory, port }
-  const server: Server =
-    options.server === 'kafka' ? new KafkaServer(home, kafkaLibraries) : new ChronikServer(home)
+  const server: Server = options.server === 'kafka' ? new KafkaServer(home, kafkaLibraries) : new ChronikServer(home)
   try {
     await server.start()
     const logBytes = options['log-bytes']
     const good =
       logBytes === undefined
         ? await killCycles(server, Number(options.cycles ?? 20), directory)
-        : await restartWithLongLog(
-            server,
-            directory,
-            parseBytes(logBytes),
-            Number(options.cycles ?? 5),
-          )
+        : await restartWithLongLog(server, directory, parseBytes(logBytes), Number(options.cycles ?? 5))
     if (good && options.directory === undefined) rmSync(directory, { recursive: true, force: true })
     else console.log(`data and logs are in ${directory}`)
     return good
@@ -101,9 +90,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
   const env = nodeEnv({ log: { level: 'silent' } })
   const { bootstrap } = server
   const where = { bootstrap, topic, partitions }
-  await withClusterAt(env, bootstrap, (cluster) =>
-    createTopic(cluster, { name: topic, partitions }),
-  )
+  await withClusterAt(env, bootstrap, (cluster) => createTopic(cluster, { name: topic, partitions }))
   const recorder = new Recorder(() => performance.now())
   const drivers = loads.map(
     (load) => new Driver({ client, ...where, ...load, timeoutMs: ACKNOWLEDGED_MS_MAX }, recorder),
@@ -124,9 +111,7 @@ async function killCycles(server: Server, cycles: number, directory: string): Pr
       await Promise.race([failed, newAcknowledgements(server, drivers)])
       acksMs.push(performance.now() - deadMs)
       const acknowledged = drivers.reduce((sum, { settled }) => sum + settled.ok, 0)
-      console.log(
-        `cycle ${cycle}: answered after ${answersMs.at(-1)?.toFixed(0)} ms, ${acknowledged} acknowledged`,
-      )
+      console.log(`cycle ${cycle}: answered after ${answersMs.at(-1)?.toFixed(0)} ms, ${acknowledged} acknowledged`)
     }
     await Promise.all(running.map((load) => load.stop()))
     await tail.close()

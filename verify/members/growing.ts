@@ -73,13 +73,9 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
   scaled.change(1, { cluster: undefined })
   // The oldest standalone nodes wrote no descriptors.
   const create: LocalStore['create'] = Reflect.get(LocalStore.prototype, 'create')
-  t.mock.method(
-    LocalStore.prototype,
-    'create',
-    function (this: LocalStore, ...[id, log]: Parameters<typeof create>) {
-      return create.call(this, id, { ...log, descriptor: new Uint8Array() })
-    },
-  )
+  t.mock.method(LocalStore.prototype, 'create', function (this: LocalStore, ...[id, log]: Parameters<typeof create>) {
+    return create.call(this, id, { ...log, descriptor: new Uint8Array() })
+  })
   await cluster.boot(1)
   await cluster.create('t', { partitions: 2 })
   await cluster.stop(1)
@@ -100,9 +96,7 @@ test('1, 3, 5 and 3 nodes again, with every founder replaced: each record is the
 
   await cluster.join(2, 3)
   const wider = [0, 1].map((partition) => ({ topic: 't', partition, replicas: [1, 2, 3] }))
-  await cluster.settle(
-    scaled.metadata.alterReassignments(wider, { allowReplicationFactorChange: true }),
-  )
+  await cluster.settle(scaled.metadata.alterReassignments(wider, { allowReplicationFactorChange: true }))
   const voters = (): number => scaled.metadata.image.metadataGroup?.voters.length ?? 1
   await cluster.until('three nodes vote', () => voters() === 3, 60_000)
   await scaled.settled()

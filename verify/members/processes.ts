@@ -66,13 +66,10 @@ async function machines(t: TestContext) {
   })
   const secret = path.join(root, 'secret')
   writeFileSync(secret, 'n4bQgYhMfWWaL+qgxVrQFQ', { mode: 0o600 })
-  const address = (offset: number) => (machine: number) =>
-    `127.0.0.1:${base + 3 * machine + offset}`
+  const address = (offset: number) => (machine: number) => `127.0.0.1:${base + 3 * machine + offset}`
   const [kafka, http, raft] = [address(0), address(1), address(2)]
   const launch = (args: readonly string[], program = TODAY): NodeProcess => {
-    started.push(
-      new NodeProcess(program, ['start', ...args, '--set', 'offsets.topic.num.partitions=3']),
-    )
+    started.push(new NodeProcess(program, ['start', ...args, '--set', 'offsets.topic.num.partitions=3']))
     return started.at(-1)!
   }
   const start = (machine: number, flags: readonly string[], program = TODAY): NodeProcess => {
@@ -82,45 +79,40 @@ async function machines(t: TestContext) {
   const listening = (machine: number) => ['--raft', raft(machine), '--cluster-secret-file', secret]
   const run = (machine: number, line: string, input = ''): string =>
     chronik(line, { CHRONIK_BOOTSTRAP: kafka(machine), CHRONIK_CLUSTER_HTTP: http(machine) }, input)
-  const join = (machine: number, through: string) =>
-    start(machine, [...listening(machine), '--join', through])
+  const join = (machine: number, through: string) => start(machine, [...listening(machine), '--join', through])
   return { root, base, launch, kafka, raft, start, listening, run, join }
 }
 
 const READY = /is ready/
 
-test(
-  'a standalone node of version 0.2.0 grows to five nodes, and shrinks to three others',
-  options,
-  async (t) => {
-    const { kafka, raft, start, listening, run, join } = await machines(t)
-    const old = await start(1, [], `${releasedBuild(RELEASE_0_2)}/bin/chronik`).says(READY)
-    run(1, 'topic create t --partitions 1')
-    run(1, 'produce t', 'a\n')
-    await old.stop()
-    const first = await start(1, listening(1)).says(READY)
-    run(1, 'cluster upgrade')
-    await join(2, kafka(1)).says(/not the Raft port/)
-    const second = await join(2, raft(1)).says(/node 2, is ready/)
-    const third = await join(3, raft(2)).says(/node 3, is ready/)
-    run(1, 'topic alter t --replication-factor 3')
-    run(1, 'cluster reassignments --wait')
-    run(3, 'produce t', 'b\n')
-    await Promise.all([join(4, raft(1)).says(READY), join(5, raft(3)).says(READY)])
+test('a standalone node of version 0.2.0 grows to five nodes, and shrinks to three others', options, async (t) => {
+  const { kafka, raft, start, listening, run, join } = await machines(t)
+  const old = await start(1, [], `${releasedBuild(RELEASE_0_2)}/bin/chronik`).says(READY)
+  run(1, 'topic create t --partitions 1')
+  run(1, 'produce t', 'a\n')
+  await old.stop()
+  const first = await start(1, listening(1)).says(READY)
+  run(1, 'cluster upgrade')
+  await join(2, kafka(1)).says(/not the Raft port/)
+  const second = await join(2, raft(1)).says(/node 2, is ready/)
+  const third = await join(3, raft(2)).says(/node 3, is ready/)
+  run(1, 'topic alter t --replication-factor 3')
+  run(1, 'cluster reassignments --wait')
+  run(3, 'produce t', 'b\n')
+  await Promise.all([join(4, raft(1)).says(READY), join(5, raft(3)).says(READY)])
 
-    run(3, 'cluster remove 1 --yes')
-    await first.says(/node 1 was removed from its cluster and can be switched off/)
-    assert.equal(await first.stop(), 0)
-    assert.equal(await start(1, listening(1)).exited, 2)
-    await second.stop('SIGKILL')
-    run(4, 'cluster remove 2 --yes')
-    await third.stop('SIGKILL')
-    await join(3, raft(2)).says(/node 3, is ready/)
-    run(5, 'produce t', 'c\n')
-    assert.equal(run(3, 'consume t --until-end'), 'a\nb\nc\n')
-    await join(2, raft(1)).says(/node 6, is ready/)
-  },
-)
+  run(3, 'cluster remove 1 --yes')
+  await first.says(/node 1 was removed from its cluster and can be switched off/)
+  assert.equal(await first.stop(), 0)
+  assert.equal(await start(1, listening(1)).exited, 2)
+  await second.stop('SIGKILL')
+  run(4, 'cluster remove 2 --yes')
+  await third.stop('SIGKILL')
+  await join(3, raft(2)).says(/node 3, is ready/)
+  run(5, 'produce t', 'c\n')
+  assert.equal(run(3, 'consume t --until-end'), 'a\nb\nc\n')
+  await join(2, raft(1)).says(/node 6, is ready/)
+})
 
 test('a cluster that version 0.2.0 formed refuses joins until its upgrade', options, async (t) => {
   const { raft, start, listening, run, join } = await machines(t)
@@ -149,8 +141,7 @@ test(
     const secure = (line: string) => chronik(`secure ${line} --dir ${directory}`)
     const start = (node: number, ...flags: string[]) =>
       launch(['--config', path.join(directory, `node-${node}/chronik.toml`), ...flags])
-    const asAdmin = (line: string, input?: string) =>
-      chronik(line, { CHRONIK_COMMAND_CONFIG: adminFile }, input)
+    const asAdmin = (line: string, input?: string) => chronik(line, { CHRONIK_COMMAND_CONFIG: adminFile }, input)
 
     secure(`init --node 127.0.0.1 --kafka-port ${base} --http-port ${base + 1}`)
     const standalone = await start(1).says(READY)
@@ -159,9 +150,7 @@ test(
     for (const node of [2, 3, 4]) secure(`node 127.0.0.${node} --raft-port ${base + 2}`)
     await standalone.stop()
     const first = await start(1).says(READY)
-    const stranger = await start(2, '--cluster-secret-file', path.join(root, 'secret')).says(
-      /secret/,
-    )
+    const stranger = await start(2, '--cluster-secret-file', path.join(root, 'secret')).says(/secret/)
     assert.notEqual(await stranger.exited, 0)
     for (const node of [2, 3]) await start(node).says(new RegExp(`node ${node}, is ready`))
     asAdmin('topic alter t --replication-factor 3')

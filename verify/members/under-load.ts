@@ -28,14 +28,7 @@ const inSequence = (parts: readonly Scenario[]): Scenario => ({
 const program = [path.join(import.meta.dirname, '../../bin/chronik')] as const
 const first = Number(values.seed)
 for (let seed = first; seed < first + Number(values.runs); seed++) {
-  const given = {
-    nodes: '3',
-    partitions: '6',
-    acks: 'all',
-    client: 'chronik',
-    repeat: '1',
-    seed: String(seed),
-  }
+  const given = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1', seed: String(seed) }
   const scenario = inSequence(seed === 1 ? [grow, shrink, shrink] : [grow, shrink])
   const command = `node verify/members/under-load.ts --runs 1 --seed ${seed}`
   console.log(command)

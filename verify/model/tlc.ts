@@ -26,9 +26,7 @@ export interface Outcome {
   readonly states: number
   readonly ms: number
   /** The violated property and the behaviour; undefined when TLC found none. */
-  readonly violation:
-    | { readonly property: string; readonly behaviour: readonly string[] }
-    | undefined
+  readonly violation: { readonly property: string; readonly behaviour: readonly string[] } | undefined
 }
 
 /** Java and the jar. Returns undefined when both are there, else why not. */
@@ -72,20 +70,11 @@ export async function runTlc(task: Task): Promise<Outcome> {
   writeFileSync(path.join(directory, 'MC.cfg'), task.configuration)
   // A short search ends before an optimising compiler pays; a long one needs it.
   const jvm =
-    task.workers === 1
-      ? ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx1g']
-      : ['-XX:+UseParallelGC', '-Xmx4g']
+    task.workers === 1 ? ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx1g'] : ['-XX:+UseParallelGC', '-Xmx4g']
   const mode =
     task.random === undefined
       ? []
-      : [
-          '-simulate',
-          `num=${task.random.behaviours}`,
-          '-depth',
-          `${task.random.depth}`,
-          '-seed',
-          '1',
-        ]
+      : ['-simulate', `num=${task.random.behaviours}`, '-depth', `${task.random.depth}`, '-seed', '1']
   try {
     const done = await run(
       'java',
@@ -105,8 +94,7 @@ export async function runTlc(task: Task): Promise<Outcome> {
 }
 
 function read(task: Task, output: string, ms: number): Outcome {
-  const pattern =
-    task.random === undefined ? /([\d,]+) distinct states found/g : /([\d,]+) states checked/g
+  const pattern = task.random === undefined ? /([\d,]+) distinct states found/g : /([\d,]+) states checked/g
   const counts = [...output.matchAll(pattern)].at(-1)?.[1] ?? '0'
   const states = Number(counts.replaceAll(',', ''))
   const property = /(?:Invariant|Action property) (\w+) is violated/.exec(output)?.[1]

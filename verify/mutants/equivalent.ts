@@ -12,10 +12,8 @@ export const EQUIVALENT_STORAGE: Readonly<Record<string, string>> = {
     'within the bound, the loop takes nothing from the sizes that follow',
   'log-state.ts /LogState/truncate always: offset < this.fileEnd':
     'where the cut is at or above the end of the files, no segment begins or ends above it, so that none is removed or cut',
-  "damaged-logs.ts /startWithVoters always: record.type === 'epoch-start'":
-    'no other record has a `voters` field',
-  "journal-record.ts /typeOf always: record.type === 'epoch-start'":
-    'no other record has a `voters` field',
+  "damaged-logs.ts /startWithVoters always: record.type === 'epoch-start'": 'no other record has a `voters` field',
+  "journal-record.ts /typeOf always: record.type === 'epoch-start'": 'no other record has a `voters` field',
 }
 
 export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
@@ -25,12 +23,10 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'elections.ts /Elections/newTerm unset: this.#grant = undefined':
     'a grant of an earlier term is to one whom this replica did not vote for in this one, so that `hasVoted` holds it ' +
     'back, or it is replaced when the vote is given',
-  "roles.ts /Roles/onVoteRequest never: this.#role === 'leader'":
-    'a leader has voted for itself in its term',
+  "roles.ts /Roles/onVoteRequest never: this.#role === 'leader'": 'a leader has voted for itself in its term',
   'follower.ts /Follower/newTerm unset: this.#said = undefined':
     'the first message of a leader asks for an answer, whatever was said before',
-  'follower.ts /Follower/hasNews never: durability.suspect':
-    'a suspect then says the same more often',
+  'follower.ts /Follower/hasNews never: durability.suspect': 'a suspect then says the same more often',
   'follower.ts /Follower/newTerm unset: this.#owed = false':
     'nothing is said before a leader verified something, and its first message asks for an answer',
   'elections.ts /Elections/stand unset: this.#logStart = log.logStart':
@@ -59,8 +55,7 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'twice the least is the most: the bound holds should either be changed',
   'formation.ts /Formation/makeOwn always: error instanceof Error':
     'whatever writes a cluster down fails with an Error',
-  'formation.ts /Formation/settled unset: this.#failed = undefined':
-    'a promise that is settled stays as it is',
+  'formation.ts /Formation/settled unset: this.#failed = undefined': 'a promise that is settled stays as it is',
   'formation-status.ts /decodeStatus always: isRecord(value)':
     'what is no object has no version, and is refused for that',
   'formation-status.ts /decodeStatus always: isRecord(formed)':
@@ -76,10 +71,8 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   ['group.ts /RaftGroup/carryOut exchanged: ' +
   'this.stored.snapshots.settled(effects.committed) … this.#listener.onCommitted(effects.committed)']:
     'what is settled is looked at once a snapshot was written, in a later turn',
-  'group.ts /RaftGroup/append always: error instanceof StoreError':
-    'no other error has such a code',
-  'group.ts /RaftGroup/step always: this.#raft.deadlineMs !== before':
-    'the node hears again what it knows',
+  'group.ts /RaftGroup/append always: error instanceof StoreError': 'no other error has such a code',
+  'group.ts /RaftGroup/step always: this.#raft.deadlineMs !== before': 'the node hears again what it knows',
   'incoming-install.ts /IncomingInstall/take unset: this.#gathering = undefined #2':
     'what is whole is continued by no piece; until the next begins only its memory is held',
   'read-index-batcher.ts /ReadIndexBatcher/advanced always: waiter.voters.has(node)':
@@ -96,22 +89,19 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'multiraft.ts /MultiRaft/open never: suspect': 'what is suspect is saved as it is',
   'append-frame.ts /AppendFrame/sendTo always: this.#release':
     'a frame without lent memory has nothing to give back when it is taken',
-  'replicator.ts /Replicator/sendAppend always: bytes > 0':
-    'what has no bytes takes nothing of the window',
+  'replicator.ts /Replicator/sendAppend always: bytes > 0': 'what has no bytes takes nothing of the window',
   'replicator.ts /Replicator/readAndSend never: from === below':
     'a read of nothing, at the end of the log, answers with nothing, from memory',
   'entry-codec.ts /readEntry never: length === 0':
     'saves an allocation: an empty view of the frame equals the shared empty payload',
   'follower.ts /Follower/take never: batches[0]!.nextOffset > ours':
     'saves a copy: the filter keeps every batch if it keeps the first',
-  'follower.ts /Follower/take never: areAllNew':
-    'saves a copy: the filter keeps every batch if it keeps the first',
+  'follower.ts /Follower/take never: areAllNew': 'saves a copy: the filter keeps every batch if it keeps the first',
   'progress-tracker.ts /ProgressTracker/clearances never: this.#round === 0':
     'saves a loop: every suspicion raises the round, so in round 0 the loop finds none',
   'raft.ts /Raft/step always: ops.some(mayChangeVoters)':
     'saves a comparison: the voters change only with a log operation other than an append',
-  "raft.ts  always: kind !== 'append'":
-    'saves a comparison: an append leaves the voters as they were last reported',
+  "raft.ts  always: kind !== 'append'": 'saves a comparison: an append leaves the voters as they were last reported',
   'followers.ts /Followers/lagging never: caughtUp':
     'saves a clock read: `inSync` is true for a follower that has caught up',
   'in-sync-view.ts /InSyncView/inSync never: replicas.every(isInSync)':
@@ -127,20 +117,14 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
   'send-queue.ts /SendQueue unset: this.#flush = undefined':
     '`flush` clears it too, and cancelling a timer that has fired does nothing',
   'send-queue.ts /SendQueue/flush never: this.#ended': 'an ended queue has no chunks',
-  'send-queue.ts /SendQueue/finish never: this.#ended':
-    'an ended queue has no chunks, and may be ended again',
-  'send-queue.ts /SendQueue/end unset: this.#flush = undefined':
-    'an ended queue schedules no flush',
-  'send-queue.ts /SendQueue/end unset: this.#chunks = []':
-    'only frees memory: an ended queue hands nothing over',
-  'send-queue.ts /SendQueue/end unset: this.#awaiting = []':
-    'only frees memory: an ended queue hands nothing over',
+  'send-queue.ts /SendQueue/finish never: this.#ended': 'an ended queue has no chunks, and may be ended again',
+  'send-queue.ts /SendQueue/end unset: this.#flush = undefined': 'an ended queue schedules no flush',
+  'send-queue.ts /SendQueue/end unset: this.#chunks = []': 'only frees memory: an ended queue hands nothing over',
+  'send-queue.ts /SendQueue/end unset: this.#awaiting = []': 'only frees memory: an ended queue hands nothing over',
   'send-queue.ts /SendQueue/end unset: this.#bytes = 0':
     'an ended queue reports no pending bytes, whatever it has counted',
-  'send-queue.ts /SendQueue/whenTaken never: this.#awaiting.length === 0':
-    'saves a search: the count is then 0',
-  'send-queue.ts /SendQueue/whenTaken never: count === 0':
-    'saves a callback that would call nobody',
+  'send-queue.ts /SendQueue/whenTaken never: this.#awaiting.length === 0': 'saves a search: the count is then 0',
+  'send-queue.ts /SendQueue/whenTaken never: count === 0': 'saves a callback that would call nobody',
   'followers.ts /Followers/lagging always: suspect':
     'saves a clock read: the next condition tests `suspect` again, and `inSync` is true for a follower that has caught up',
 }

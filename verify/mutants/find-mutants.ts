@@ -69,11 +69,7 @@ export function findMutants(path: string, source: string, rules: Rules): Mutant[
         add(at, `only ${weaker}`, source.slice(node.start, node.end).replace(call, weaker))
       }
       if (context.parent?.type === 'AwaitExpression')
-        add(
-          { ...at, node: context.parent },
-          `no wait for ${call}`,
-          `void ${source.slice(node.start, node.end)}`,
-        )
+        add({ ...at, node: context.parent }, `no wait for ${call}`, `void ${source.slice(node.start, node.end)}`)
     }
     const text = source.slice(node.start, node.end)
     if (isComparison(node) && rules.comparisons.test(text)) holds(at)
@@ -143,8 +139,7 @@ function isComparison(node: Node): boolean {
 
 /** A whole condition, or an operand of one. What is only asked whether it is there shows at once. */
 function isCondition(node: Node, parent: Node | undefined): boolean {
-  if (['LogicalExpression', 'UnaryExpression', 'ParenthesizedExpression'].includes(node.type))
-    return false
+  if (['LogicalExpression', 'UnaryExpression', 'ParenthesizedExpression'].includes(node.type)) return false
   if (isComparison(node) && [node['left'], node['right']].some(isAbsence)) return false
   if (isComparison(node)) return parent?.type !== 'ForStatement'
   switch (parent?.type) {

@@ -15,11 +15,7 @@ export type Killers = ReadonlyMap<string, Killer>
 const INDENT = '  '
 const UNIT = /^(.+\.test\.ts): (.+)$/
 const FUZZ = /^fuzz, seed (\d+)$/
-const OTHERS = {
-  hang: 'the tests never end',
-  crash: 'the tests can not even be run',
-  nobody: 'nothing yet',
-} as const
+const OTHERS = { hang: 'the tests never end', crash: 'the tests can not even be run', nobody: 'nothing yet' } as const
 
 export function parseKillers(text: string): Killers {
   const killers = new Map<string, Killer>()

@@ -20,13 +20,7 @@ import { basename, dirname, join } from 'node:path'
 import { commandLine } from '../../tools/command-line.ts'
 import { linesChangedSince } from './changed-lines.ts'
 import type { Mutant } from './find-mutants.ts'
-import {
-  describeKiller,
-  formatKillers,
-  parseKillers,
-  type Killer,
-  type Killers,
-} from './killers.ts'
+import { describeKiller, formatKillers, parseKillers, type Killer, type Killers } from './killers.ts'
 import { readMutants, ROOT } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { TARGETS, type Stage, type Target } from './targets.ts'
@@ -116,20 +110,14 @@ async function findFailure(
     // Those beside the source first: they take no time, and mostly notice.
     const beside = mutant && { file: basename(mutant.path).replace(/\.ts$/, '.test.ts') }
     const failure =
-      (beside && (await runUnitTests(tree, stage, { only: beside }))) ??
-      (await runUnitTests(tree, stage, {}))
+      (beside && (await runUnitTests(tree, stage, { only: beside }))) ?? (await runUnitTests(tree, stage, {}))
     if (failure !== undefined) return failure
   }
   return undefined
 }
 
-async function runAgain(
-  tree: string,
-  stage: Stage,
-  known: Killer | undefined,
-): Promise<Failure | undefined> {
-  if (stage.kind === 'unit')
-    return known?.kind === 'unit' ? runUnitTests(tree, stage, { only: known }) : undefined
+async function runAgain(tree: string, stage: Stage, known: Killer | undefined): Promise<Failure | undefined> {
+  if (stage.kind === 'unit') return known?.kind === 'unit' ? runUnitTests(tree, stage, { only: known }) : undefined
   if (known?.kind !== 'fuzz') return undefined
   return runFuzz(tree, { from: known.seed, seeds: 1 }, stage.timeoutMs)
 }
@@ -161,9 +149,7 @@ async function runUnitTests(
     const names = (await readdir(join(tree, folder))).toSorted()
     all.push(...names.filter((name) => wanted.test(name)).map((name) => join(folder, name)))
   }
-  const tests = all.filter(
-    (path) => TEST.test(path) && (only === undefined || path.endsWith(`/${only.file}`)),
-  )
+  const tests = all.filter((path) => TEST.test(path) && (only === undefined || path.endsWith(`/${only.file}`)))
   if (tests.length === 0) return undefined
   const escaped = only?.test?.replaceAll(/[.*+?^${}()|[\]\\/]/g, '\\$&')
   const pattern = escaped === undefined ? stage.named : `^${escaped}$`
@@ -222,9 +208,7 @@ function report({ mutant, outcome, failure, seconds }: Verdict): void {
   const what = `${mutant.kind}: ${mutant.text}`.slice(0, 84).padEnd(84)
   const by = failure === undefined ? '' : describeKiller(failure.killer)
   const detail = [by, failure?.text ?? ''].filter((part) => part !== '').join(': ')
-  console.log(
-    `${outcome.toUpperCase().padEnd(10)} ${where} ${what} ${seconds.toFixed(1)} s  ${detail.slice(0, 110)}`,
-  )
+  console.log(`${outcome.toUpperCase().padEnd(10)} ${where} ${what} ${seconds.toFixed(1)} s  ${detail.slice(0, 110)}`)
 }
 
 async function main(): Promise<boolean> {
@@ -269,8 +253,7 @@ async function main(): Promise<boolean> {
   try {
     const paths = new Set(mutants.map(({ path }) => path))
     const intact = await findFailure(await makeTree(parent, 'intact', target), effort, paths)
-    if (intact !== undefined)
-      throw new Error(`the tests fail without any mutant: ${describeKiller(intact.killer)}`)
+    if (intact !== undefined) throw new Error(`the tests fail without any mutant: ${describeKiller(intact.killer)}`)
     const waiting = mutants.values()
     const workers = Array.from({ length: Number(values.jobs) }, async (_, job) => {
       const tree = await makeTree(parent, String(job), target)
@@ -292,8 +275,7 @@ async function main(): Promise<boolean> {
 }
 
 function summarize(verdicts: readonly Verdict[]): boolean {
-  const count = (outcome: string): number =>
-    verdicts.filter((one) => one.outcome === outcome).length
+  const count = (outcome: string): number => verdicts.filter((one) => one.outcome === outcome).length
   const seconds = verdicts.reduce((sum, one) => sum + one.seconds, 0)
   console.log(
     `${verdicts.length} mutants: ${count('killed')} killed, ${count('equivalent')} equivalent, ` +

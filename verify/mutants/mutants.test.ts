@@ -29,13 +29,9 @@ for (const [name, { stages }] of Object.entries(TARGETS)) {
   test(`the killers of ${name} name only test files that its stages run`, () => {
     const files = stages
       .flatMap((stage) => (stage.kind === 'unit' ? stage.tests : []))
-      .flatMap(({ folder, only }) =>
-        readdirSync(join(ROOT, folder)).filter((file) => only.test(file)),
-      )
+      .flatMap(({ folder, only }) => readdirSync(join(ROOT, folder)).filter((file) => only.test(file)))
     const text = readFileSync(join(import.meta.dirname, `killers-${name}.txt`), 'utf8')
-    const named = [...parseKillers(text).values()].flatMap((one) =>
-      one.kind === 'unit' ? one.file : [],
-    )
+    const named = [...parseKillers(text).values()].flatMap((one) => (one.kind === 'unit' ? one.file : []))
     assert.deepEqual(
       [...new Set(named)].filter((file) => !files.includes(file)),
       [],

@@ -15,9 +15,7 @@ export async function readMutants({ sources, rules }: Target): Promise<Mutant[]>
     )
     paths.push(...names.toSorted().map((name) => join(folder, name)))
   }
-  const sourcesRead = paths.map(async (path) =>
-    findMutants(path, await readFile(join(ROOT, path), 'utf8'), rules),
-  )
+  const sourcesRead = paths.map(async (path) => findMutants(path, await readFile(join(ROOT, path), 'utf8'), rules))
   const mutants = (await Promise.all(sourcesRead)).flat()
   const pathOf = new Map<string, string>()
   for (const { key, path } of mutants) {

@@ -85,11 +85,7 @@ const STORAGE: Target = {
   },
   // The unit tests take half a minute on a slow processor, a seed of the fuzz a tenth of a second.
   stages: [
-    {
-      kind: 'unit',
-      tests: [{ folder: 'src/storage', only: /^/ }],
-      timeoutMs: 90_000,
-    },
+    { kind: 'unit', tests: [{ folder: 'src/storage', only: /^/ }], timeoutMs: 90_000 },
     { kind: 'fuzz', timeoutMs: 300_000 },
   ],
   equivalent: EQUIVALENT_STORAGE,
@@ -183,12 +179,7 @@ const RAFT: Target = {
   // Each takes about a second, the last ten and more; a slow processor needs ten times as long. Consensus knows nothing of the groups
   // on a node, whose tests rely on it.
   stages: [
-    {
-      kind: 'unit',
-      tests: [{ folder: 'src/raft', only: /^(?!random)/ }],
-      files: /^src\/raft\//,
-      timeoutMs: 30_000,
-    },
+    { kind: 'unit', tests: [{ folder: 'src/raft', only: /^(?!random)/ }], files: /^src\/raft\//, timeoutMs: 30_000 },
     {
       kind: 'unit',
       tests: [

@@ -33,10 +33,7 @@ export interface OpenPage {
   readonly complaints: string[]
 }
 
-export async function openPage(
-  browser: Browser,
-  options: Parameters<Browser['newPage']>[0] = {},
-): Promise<OpenPage> {
+export async function openPage(browser: Browser, options: Parameters<Browser['newPage']>[0] = {}): Promise<OpenPage> {
   const page = await browser.newPage({ viewport: { width: 1280, height: 860 }, ...options })
   page.setDefaultTimeout(SHOWN_MS_MAX)
   const complaints: string[] = []

@@ -63,11 +63,7 @@ export class KafkaServer extends ProcessServer implements Server {
         env: { JAVA_TOOL_OPTIONS: '' },
       })
     }
-    return this.launch(
-      'java',
-      [...kafkaJvm, '-cp', classpath, 'kafka.Kafka', properties],
-      process.env,
-    )
+    return this.launch('java', [...kafkaJvm, '-cp', classpath, 'kafka.Kafka', properties], process.env)
   }
 
   private properties(): string {
@@ -96,9 +92,7 @@ export class KafkaServer extends ProcessServer implements Server {
 }
 
 /** The API keys that the server lists, with their version ranges (ApiVersions v0). */
-export function supportedApis(
-  port: number,
-): Promise<Map<number, { readonly min: number; readonly max: number }>> {
+export function supportedApis(port: number): Promise<Map<number, { readonly min: number; readonly max: number }>> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1' })
     let received = Buffer.alloc(0)
@@ -113,10 +107,7 @@ export function supportedApis(
       const count = received.readInt32BE(10)
       for (let i = 0; i < count; i++) {
         const at = 14 + i * 6
-        apis.set(received.readInt16BE(at), {
-          min: received.readInt16BE(at + 2),
-          max: received.readInt16BE(at + 4),
-        })
+        apis.set(received.readInt16BE(at), { min: received.readInt16BE(at + 2), max: received.readInt16BE(at + 4) })
       }
       resolve(apis)
     })

@@ -7,13 +7,7 @@ import { pathToFileURL } from 'node:url'
 import { encodeOffsets } from '../../src/backup/cluster-state.ts'
 import type { OpenBackup } from '../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
-import {
-  collected,
-  openWriter,
-  pieceOf,
-  TOPIC_ID,
-  writeChunk,
-} from '../../src/backup/testing/written-backup.ts'
+import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk } from '../../src/backup/testing/written-backup.ts'
 import { ATTRIBUTES_AT, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
 import { releasedSources, whyMissing } from './checkout.ts'
 import { RELEASE_0_2 } from './releases.ts'

@@ -24,10 +24,7 @@ export function whyMissing(): string | undefined {
 export function releasedBuild({ commit }: Release): string {
   return once(path.join(cache, commit), (fresh) => {
     extract(commit, fresh, [])
-    execFileSync(process.execPath, ['tools/run.mjs', 'build'], {
-      cwd: fresh,
-      stdio: ['ignore', 2, 2],
-    })
+    execFileSync(process.execPath, ['tools/run.mjs', 'build'], { cwd: fresh, stdio: ['ignore', 2, 2] })
   })
 }
 
@@ -47,10 +44,7 @@ export function releasedSources({ commit }: Release): string {
 }
 
 function extract(commit: string, directory: string, paths: readonly string[]): void {
-  const archive = execFileSync('git', ['archive', commit, ...paths], {
-    cwd: root,
-    maxBuffer: 512 << 20,
-  })
+  const archive = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 512 << 20 })
   execFileSync('tar', ['-x', '-C', directory], { input: archive })
 }
 

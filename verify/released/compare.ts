@@ -11,10 +11,7 @@ export interface Differences {
 }
 
 export function differences(
-  {
-    state,
-    records,
-  }: Pick<Fixture, 'records'> & { readonly state: Pick<Fixture['state'], 'topics'> },
+  { state, records }: Pick<Fixture, 'records'> & { readonly state: Pick<Fixture['state'], 'topics'> },
   read: readonly ConsumedRecord[],
 ): Differences {
   const found = new Map(read.map((record) => [lineOf(notedOf(record)), notedOf(record)]))
@@ -26,15 +23,11 @@ export function differences(
     const isCompacted = topic?.configs['cleanup.policy'] === 'compact'
     return isCompacted && (lastOf.get(keyOf(record)) ?? -1) > record.offset
   }
-  const missing = records.filter(
-    (record) => isAnswered(record) && !found.has(lineOf(record)) && !mayBeGone(record),
-  )
+  const missing = records.filter((record) => isAnswered(record) && !found.has(lineOf(record)) && !mayBeGone(record))
   const answered = new Set(records.filter(isAnswered).map(lineOf))
   const others = new Set(records.filter((record) => !isAnswered(record)).map(lineOf))
   const strange = [...found].flatMap(([line, record]) =>
-    answered.has(line) || others.has(lineOf({ ...record, offset: null, timestampMs: null }))
-      ? []
-      : [record],
+    answered.has(line) || others.has(lineOf({ ...record, offset: null, timestampMs: null })) ? [] : [record],
   )
   return { missing, strange }
 }
@@ -51,8 +44,7 @@ function notedOf({ key, value, headers, ...place }: ConsumedRecord): NotedRecord
   }
 }
 
-const keyOf = ({ topic, partition, key }: NotedRecord): string =>
-  JSON.stringify([topic, partition, key])
+const keyOf = ({ topic, partition, key }: NotedRecord): string => JSON.stringify([topic, partition, key])
 
 const lineOf = (noted: NotedRecord): string => {
   const { topic, partition, offset, timestampMs, key, value, headers } = noted

@@ -35,14 +35,8 @@ export async function describeCluster(
 }
 
 /** Those that were set for it. */
-async function configsOf(
-  cluster: Cluster,
-  type: 'topic' | 'broker',
-  name: string,
-): Promise<Configs> {
+async function configsOf(cluster: Cluster, type: 'topic' | 'broker', name: string): Promise<Configs> {
   const set = type === 'topic' ? 'topic' : name === '' ? 'default of all nodes' : 'node'
   const entries = await describeConfig(cluster, { type, name })
-  return Object.fromEntries(
-    entries.flatMap((entry) => (entry.source === set ? [[entry.name, entry.value ?? '']] : [])),
-  )
+  return Object.fromEntries(entries.flatMap((entry) => (entry.source === set ? [[entry.name, entry.value ?? '']] : [])))
 }

@@ -15,12 +15,7 @@ import { findShareOffsets } from '../../src/client/share/admin-share-offsets.ts'
 import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
 import { describeLinks } from '../../src/link/link-state.ts'
 import { avroRecord } from '../../src/server/testing/registry-client.ts'
-import {
-  initialized,
-  transact,
-  valuesOf,
-  workOn,
-} from '../../src/server/testing/transaction-script.ts'
+import { initialized, transact, valuesOf, workOn } from '../../src/server/testing/transaction-script.ts'
 import { FEATURE_PREFIX, HTTP_TOKEN, type NotedFeatures } from './fixture.ts'
 
 export interface FeatureNodes {
@@ -41,10 +36,7 @@ const PLACE = { topic: TRANSACTIONAL, partition: 0 }
 const TIMEOUT_MS = 60_000
 
 const [ORDER_1, ORDER_2] = [avroRecord('Order', 'x'), avroRecord('Order', 'x', 'y')]
-const PROTOBUF = {
-  schemaType: 'PROTOBUF',
-  schema: 'syntax = "proto3";\nmessage M { int32 x = 1; }',
-}
+const PROTOBUF = { schemaType: 'PROTOBUF', schema: 'syntax = "proto3";\nmessage M { int32 x = 1; }' }
 const JSON_SCHEMA = { schemaType: 'JSON', schema: '{"type":"string"}' }
 const REFERRING = {
   ...avroRecord('Invoice', { name: 'order', type: 'Order' }),
@@ -74,11 +66,7 @@ export async function produceValue(cluster: Cluster, topic: string, text: string
 }
 
 /** A commit is answered before its markers are written. */
-export async function untilValues(
-  cluster: Cluster,
-  topic: string,
-  expected: readonly string[],
-): Promise<void> {
+export async function untilValues(cluster: Cluster, topic: string, expected: readonly string[]): Promise<void> {
   const values = await waitFor(`the records of ${topic}`, TIMEOUT_MS, async () => {
     const read = await valuesOf(cluster, topic)
     return read.length < expected.length ? undefined : read
@@ -152,9 +140,7 @@ export async function beginFeatures(
 async function checkSchemas(nodes: FeatureNodes): Promise<void> {
   assert.deepEqual(await registry(nodes, 'GET /subjects/orders/versions'), [2])
   assert.partialDeepStrictEqual(await registry(nodes, 'GET /schemas/ids/1'), ORDER_1)
-  assert.partialDeepStrictEqual(await registry(nodes, 'GET /config/orders'), {
-    compatibilityLevel: 'FULL',
-  })
+  assert.partialDeepStrictEqual(await registry(nodes, 'GET /config/orders'), { compatibilityLevel: 'FULL' })
   for (const [i, [subject, schema]] of Object.entries(SCHEMAS).entries()) {
     const found = await registry(nodes, `POST /subjects/${subject}`, schema)
     assert.partialDeepStrictEqual(found, { id: i + 2 })
@@ -162,16 +148,9 @@ async function checkSchemas(nodes: FeatureNodes): Promise<void> {
 }
 
 /** At the first start over a fixture: everything is as it was left, and the work that was in progress can be finished. */
-export async function continueFeatures(
-  nodes: FeatureNodes,
-  noted: NotedFeatures,
-  program: string,
-): Promise<void> {
+export async function continueFeatures(nodes: FeatureNodes, noted: NotedFeatures, program: string): Promise<void> {
   const { cluster } = nodes
-  assert.deepEqual(
-    [await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)],
-    [[1], []],
-  )
+  assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[1], []])
   const further = [{ ...PLACE, offset: 2 }]
   await commitOffsets(new Coordinator(cluster, READERS), READERS, further, noted.member, TIMEOUT_MS)
   await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c'])
@@ -189,15 +168,7 @@ export async function continueFeatures(
 
   assert.partialDeepStrictEqual(await describeLinks(cluster), [{ name: LINKED, ...noted.link }])
   await assert.rejects(produceValue(cluster, LINKED, 'too early'), /link/i)
-  await runOk(program, [
-    'link',
-    'failover',
-    '--yes',
-    '--bootstrap',
-    nodes.bootstrap,
-    '--http',
-    nodes.http,
-  ])
+  await runOk(program, ['link', 'failover', '--yes', '--bootstrap', nodes.bootstrap, '--http', nodes.http])
   await produceValue(cluster, LINKED, 'own')
 }
 
@@ -205,10 +176,7 @@ export async function continueFeatures(
 export async function checkContinued(nodes: FeatureNodes): Promise<void> {
   const { cluster } = nodes
   await untilValues(cluster, TRANSACTIONAL, ['a', 'b', 'c', 'open'])
-  assert.deepEqual(
-    [await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)],
-    [[2], [2]],
-  )
+  assert.deepEqual([await offsetsOf(cluster, READERS), await offsetsOf(cluster, PIPELINE)], [[2], [2]])
   await produceValue(cluster, TRANSACTIONAL, 'last')
   assert.deepEqual(await workOn(cluster, WORKERS, 1), ['last'])
   await checkSchemas(nodes)

@@ -77,11 +77,7 @@ export interface NotedFeatures {
   readonly openTransaction: ProducerIdentity
   /** Of the group of the consumer protocol. */
   readonly member: OffsetCommitter
-  readonly link: {
-    readonly sourceClusterId: string
-    readonly sourceTopicId: string
-    readonly generation: number
-  }
+  readonly link: { readonly sourceClusterId: string; readonly sourceTopicId: string; readonly generation: number }
 }
 
 export interface NotedState {
@@ -147,9 +143,7 @@ export function unpackData(directory: string, root: string): void {
 }
 
 /** Those with plain records: not of internal topics, nor of the topics of `features.ts`. */
-export function partitionsOf(
-  state: Pick<NotedState, 'topics'>,
-): { topic: string; partition: number }[] {
+export function partitionsOf(state: Pick<NotedState, 'topics'>): { topic: string; partition: number }[] {
   return state.topics
     .filter(({ name }) => !name.startsWith('_') && !name.startsWith(FEATURE_PREFIX))
     .flatMap(({ name, replicas }) => replicas.map((_, partition) => ({ topic: name, partition })))

@@ -81,8 +81,7 @@ function compareDirectories({ today, released }: BothBuilds): void {
     const left = (writer: Tables, reader: Tables): Promise<unknown> => {
       const simulation = new Simulation(1)
       const host = simulation.host('node')
-      const run = <T>(promise: Promise<T>): Promise<T> =>
-        simulation.settle(promise, { withinMs: 60_000 })
+      const run = <T>(promise: Promise<T>): Promise<T> => simulation.settle(promise, { withinMs: 60_000 })
       return run(writer.fillDirectory(host.boot())).then(() => {
         host.kill()
         return run(reader.readDirectory(host.boot()))
@@ -113,9 +112,7 @@ function compareConfigs(release: Release, { today, released }: BothBuilds): void
     const written = (name: string, value: string): string | null => {
       const fields = { name, value }
       const record: MetadataRecord =
-        kind === 'topicConfig'
-          ? { type: kind, topicId: '', ...fields }
-          : { type: kind, broker: '', ...fields }
+        kind === 'topicConfig' ? { type: kind, topicId: '', ...fields } : { type: kind, broker: '', ...fields }
       return (forOlderBuilds(record, release.level) as typeof fields).value
     }
     for (const [setting, finding] of [

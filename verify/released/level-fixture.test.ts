@@ -11,11 +11,7 @@ import { listAllGroups } from '../../src/client/admin-groups.ts'
 import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../src/client/group-consumer.ts'
-import {
-  commitOffsets,
-  fetchCommitted,
-  type OffsetCommitter,
-} from '../../src/client/group-offsets.ts'
+import { commitOffsets, fetchCommitted, type OffsetCommitter } from '../../src/client/group-offsets.ts'
 import type { ProducerIdentity } from '../../src/client/produce-batch.ts'
 import { TransactionRequests } from '../../src/client/transactions/transaction-requests.ts'
 import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
@@ -74,10 +70,7 @@ async function write(): Promise<void> {
   const pending = [{ ...PLACE, offset: 2 }]
   await cluster.settle(open.sendOffsets('pipeline', pending))
 
-  const configs = {
-    'share.auto.offset.reset': 'earliest',
-    'share.isolation.level': 'read_committed',
-  }
+  const configs = { 'share.auto.offset.reset': 'earliest', 'share.isolation.level': 'read_committed' }
   await cluster.settle(alterConfig(client, WORKERS_CONFIG, configs))
   await cluster.settle(
     workOn(client, WORKERS, 3, (value) => value !== 'b'),
@@ -118,14 +111,10 @@ test('transactions, a consumer group and a share group continue from a directory
   }
   assert.deepEqual(await cluster.settle(valuesOf(client, 't')), ['a', 'b', 'c'])
   assert.deepEqual([await offsetsOf('readers'), await offsetsOf('pipeline')], [[1], []])
-  const types = new Map(
-    (await cluster.settle(listAllGroups(client))).map((one) => [one.groupId, one.type]),
-  )
+  const types = new Map((await cluster.settle(listAllGroups(client))).map((one) => [one.groupId, one.type]))
   assert.deepEqual([types.get('readers'), types.get('workers')], ['consumer', 'share'])
   const further = [{ ...PLACE, offset: 2 }]
-  await cluster.settle(
-    commitOffsets(new Coordinator(client, 'readers'), 'readers', further, state.member, 5000),
-  )
+  await cluster.settle(commitOffsets(new Coordinator(client, 'readers'), 'readers', further, state.member, 5000))
   const configs = await cluster.settle(describeConfig(client, WORKERS_CONFIG))
   const set = configs.filter(({ isDefault }) => !isDefault).map(({ value }) => value)
   assert.deepEqual(set, ['earliest', 'read_committed'])

@@ -12,11 +12,7 @@ import { type FeatureNodes, LINKED, LINKED_VALUES, produceValue, untilValues } f
 
 export async function linkTopic(program: string, root: string, to: FeatureNodes): Promise<void> {
   const port = await freePorts(2)
-  const server = new ChronikServer({
-    directory: path.join(root, 'source'),
-    program: [program],
-    port,
-  })
+  const server = new ChronikServer({ directory: path.join(root, 'source'), program: [program], port })
   await server.start()
   const source = new Cluster(to.cluster.env, { bootstrap: [{ host: '127.0.0.1', port }] })
   const args = ['--from', server.bootstrap, '--bootstrap', to.bootstrap, '--skip', 'acls,quotas']

@@ -53,8 +53,6 @@ test('every RPC has a fixture', () => {
     const source = readFileSync(path.join(import.meta.dirname, '../..', file), 'utf8')
     if (source.includes(`test('${title}`)) pinned.add(name)
   }
-  const missing = Object.keys(CallMethod).filter(
-    (name) => !samples.has(`rpc ${name}`) && !pinned.has(name),
-  )
+  const missing = Object.keys(CallMethod).filter((name) => !samples.has(`rpc ${name}`) && !pinned.has(name))
   assert.deepEqual(missing, [], 'add a sample to verify/released/messages/rpcs.ts')
 })

@@ -33,13 +33,7 @@ import { Notes, sendAsItIs } from './notes.ts'
 import { readAll } from './read-all.ts'
 import { RELEASES } from './releases.ts'
 import { type NodesPlace, Reopened } from './reopened.ts'
-import {
-  backupArguments,
-  bucketIn,
-  describeSecurity,
-  storeConfigs,
-  TIERED_TOPIC,
-} from './stores.ts'
+import { backupArguments, bucketIn, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 
 const ANSWER_MS_MAX = 20_000
 const SESSION_MS_MIN = 6_000
@@ -52,9 +46,7 @@ const firstPort = await freePorts(NODES_MAX * kinds.length)
 
 describe('data of released builds opens with everything in it', () => {
   kinds.forEach((kind, i) => {
-    test(kind, { timeout: 300_000 }, () =>
-      open(path.join(fixturesDirectory, kind), firstPort + NODES_MAX * i),
-    )
+    test(kind, { timeout: 300_000 }, () => open(path.join(fixturesDirectory, kind), firstPort + NODES_MAX * i))
   })
 })
 
@@ -88,11 +80,7 @@ async function open(directory: string, raftPort: number): Promise<void> {
 }
 
 /** Does something with today's nodes once all that is to be there was found. */
-async function started<T>(
-  place: NodesPlace,
-  fixture: Fixture,
-  then: (nodes: Reopened) => Promise<T>,
-): Promise<T> {
+async function started<T>(place: NodesPlace, fixture: Fixture, then: (nodes: Reopened) => Promise<T>): Promise<T> {
   const nodes = await Reopened.start(
     place,
     fixture.state,
@@ -131,25 +119,16 @@ async function check(nodes: Reopened, fixture: Fixture): Promise<void> {
 }
 
 /** Restores the fixture's backup into an empty node with an empty bucket. */
-async function checkBackup(
-  place: NodesPlace,
-  { state, records }: Fixture,
-  stores: NotedStores,
-): Promise<void> {
+async function checkBackup(place: NodesPlace, { state, records }: Fixture, stores: NotedStores): Promise<void> {
   const root = path.join(place.root, 'restored')
   mkdirSync(bucketIn(root), { recursive: true })
-  const node = await Reopened.start(
-    { ...place, root },
-    { endedMs: state.endedMs, nodes: [1] },
-    storeConfigs(root),
-  )
+  const node = await Reopened.start({ ...place, root }, { endedMs: state.endedMs, nodes: [1] }, storeConfigs(root))
   try {
     await runOk(here, ['restore', '--bootstrap', node.bootstrap, ...backupArguments(place.root)])
     assert.deepEqual(await describeSecurity(node.cluster), stores.security)
     const backedUp = records.filter(({ topic, partition, offset }) =>
       stores.backedUp.some(
-        (end) =>
-          end.topic === topic && end.partition === partition && (offset ?? Infinity) < end.offset,
+        (end) => end.topic === topic && end.partition === partition && (offset ?? Infinity) < end.offset,
       ),
     )
     assert.ok(backedUp.some(({ topic }) => topic === TIERED_TOPIC))
@@ -162,10 +141,7 @@ async function checkBackup(
 }
 
 /** Its offsets are there, and it goes on from them: its member as if nothing had happened, or a new one. */
-async function checkGroup(
-  cluster: Cluster,
-  { groupId, offsets, member }: NotedGroup,
-): Promise<void> {
+async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedGroup): Promise<void> {
   const coordinator = new Coordinator(cluster, groupId)
   const committed = await fetchCommitted(coordinator, groupId, null, ANSWER_MS_MAX)
   const found = committed.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
@@ -200,9 +176,7 @@ async function writeOn(cluster: Cluster, fixture: Fixture): Promise<Fixture['rec
   const notes = new Notes(cluster)
   const producer = notes.producer()
   const value = Buffer.from('written by a later build')
-  const sent = partitionsOf(fixture.state).map((place) =>
-    notes.send(producer, { ...place, key: value, value }),
-  )
+  const sent = partitionsOf(fixture.state).map((place) => notes.send(producer, { ...place, key: value, value }))
   await Promise.all(sent)
   await producer.close()
   assert.equal(notes.records.filter(({ offset }) => offset !== null).length, sent.length)

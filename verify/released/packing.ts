@@ -2,14 +2,7 @@
 //
 //   Brotli of: JSON with what there is, a line feed, then the bytes of the files in that order, without the zeros at their ends.
 
-import {
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib'
 
@@ -52,12 +45,9 @@ export function packFiles(files: readonly PackedFile[]): Uint8Array {
     entries.push({ name, file: { size: content.length, bytes } })
     contents.push(content.subarray(0, bytes))
   }
-  return brotliCompressSync(
-    Buffer.concat([Buffer.from(`${JSON.stringify(entries)}\n`), ...contents]),
-    {
-      params: { [constants.BROTLI_PARAM_LGWIN]: constants.BROTLI_MAX_WINDOW_BITS },
-    },
-  )
+  return brotliCompressSync(Buffer.concat([Buffer.from(`${JSON.stringify(entries)}\n`), ...contents]), {
+    params: { [constants.BROTLI_PARAM_LGWIN]: constants.BROTLI_MAX_WINDOW_BITS },
+  })
 }
 
 /** `root` is made where it is missing. */

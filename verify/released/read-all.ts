@@ -2,19 +2,12 @@
 
 import type { Cluster } from '../../src/client/cluster.ts'
 import { type ConsumedRecord, Consumer } from '../../src/client/consumer.ts'
-import {
-  findOffsets,
-  type FoundOffset,
-  type TopicPartition,
-} from '../../src/client/partition-offsets.ts'
+import { findOffsets, type FoundOffset, type TopicPartition } from '../../src/client/partition-offsets.ts'
 import { waitFor } from '../../src/chaos/processes/process.ts'
 
 const READ_MS_MAX = 30_000
 
-export async function readAll(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-): Promise<ConsumedRecord[]> {
+export async function readAll(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<ConsumedRecord[]> {
   const ends = await findOffsets(
     cluster,
     partitions.map((place) => ({ ...place, at: 'end' })),

@@ -44,9 +44,7 @@ export class Reopened {
     const started = all.map((raft) =>
       Chronik.start({
         ...{ env, nodeId: raft.nodeId, dataDir: path.join(root, String(raft.nodeId)) },
-        ...(nodes.length > 1
-          ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } }
-          : {}),
+        ...(nodes.length > 1 ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } } : {}),
         http: { host: '127.0.0.1', port: 0 },
         config: { 'group.initial.rebalance.delay.ms': '0', ...config },
         // Larger ones take their time to be written ahead.

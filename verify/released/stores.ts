@@ -8,12 +8,7 @@ import { alterQuotas, listQuotas } from '../../src/client/admin-quotas.ts'
 import { createTopic } from '../../src/client/admin-topics.ts'
 import { listUsers, setPassword } from '../../src/client/admin-users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
-import {
-  type AccessRule,
-  PatternType,
-  Permission,
-  WILDCARD,
-} from '../../src/security/access-rule.ts'
+import { type AccessRule, PatternType, Permission, WILDCARD } from '../../src/security/access-rule.ts'
 import { EVERY_RULE } from '../../src/security/access-rules.ts'
 import { AclOperation, AclResource } from '../../src/security/rights.ts'
 import type { NotedSecurity } from './fixture.ts'
@@ -23,11 +18,7 @@ export const TIERED_TOPIC = 'tiered'
 
 /** On a resource that nobody uses, so that the fixture's anonymous clients may do everything else. */
 const ACL: AccessRule = {
-  ...{
-    resourceType: AclResource.topic,
-    resourceName: 'billing.',
-    patternType: PatternType.prefixed,
-  },
+  ...{ resourceType: AclResource.topic, resourceName: 'billing.', patternType: PatternType.prefixed },
   ...{ principal: 'User:billing', host: WILDCARD },
   ...{ operation: AclOperation.read, permission: Permission.allow },
 }
@@ -44,9 +35,7 @@ export const backupIn = (root: string): string => path.join(root, 'backup')
 /** The arguments that name a fixture's backup and its key for `chronik backup` and `chronik restore`. The key never changes. */
 export function backupArguments(root: string): string[] {
   const keyFile = path.join(root, 'backup.key')
-  writeFileSync(keyFile, 'the key of the backups in the fixtures of released builds\n', {
-    mode: 0o600,
-  })
+  writeFileSync(keyFile, 'the key of the backups in the fixtures of released builds\n', { mode: 0o600 })
   return ['--store', backupIn(root), '--key-file', keyFile]
 }
 
@@ -58,12 +47,7 @@ export async function fillStores(cluster: Cluster, notes: Notes, replicas: numbe
     'local.retention.bytes': '1',
     'segment.bytes': '4096',
   }
-  await createTopic(cluster, {
-    name: TIERED_TOPIC,
-    partitions: 1,
-    replicationFactor: replicas,
-    configs,
-  })
+  await createTopic(cluster, { name: TIERED_TOPIC, partitions: 1, replicationFactor: replicas, configs })
   const producer = notes.producer()
   for (let i = 0; i < 60; i++) {
     const value = Buffer.from(`old record ${i} `.padEnd(300, '.'))

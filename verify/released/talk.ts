@@ -39,17 +39,13 @@ export async function talk(asking: Tables, serving: Tables, which: number): Prom
   const other = (node: NodeId): Rpc => {
     const known = others.get(node)
     if (known !== undefined) return known
-    const send = (_: NodeId, frame: readonly Uint8Array[]): true =>
-      deliver(frame, node, here, asking)
+    const send = (_: NodeId, frame: readonly Uint8Array[]): true => deliver(frame, node, here, asking)
     const calls = new serving.Rpc({ timers, send })
     others.set(node, calls)
     serving.conversations[which]!.serve(calls, (what) => heard.push(what))
     return calls
   }
-  const here: Rpc = new asking.Rpc({
-    timers,
-    send: (to, frame) => deliver(frame, one, other(to), serving),
-  })
+  const here: Rpc = new asking.Rpc({ timers, send: (to, frame) => deliver(frame, one, other(to), serving) })
   const learned = await Promise.race([asking.conversations[which]!.ask(here), endless.promise])
   return { said, heard, learned }
 }

@@ -1,18 +1,8 @@
 // What the nodes of a fixture are made to hold: of each kind of thing that they keep some, through the public protocol.
 
 import { alterConfig } from '../../src/client/admin-configs.ts'
-import {
-  byPlace,
-  deleteGroup,
-  describeGroup,
-  listAllGroups,
-} from '../../src/client/admin-groups.ts'
-import {
-  createTopic,
-  deleteRecordsBefore,
-  deleteTopic,
-  growTopic,
-} from '../../src/client/admin-topics.ts'
+import { byPlace, deleteGroup, describeGroup, listAllGroups } from '../../src/client/admin-groups.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../src/client/admin-topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
 import { GroupConsumer } from '../../src/client/group-consumer.ts'
@@ -38,11 +28,7 @@ const SESSION_MS_MAX = 1_800_000
 const bytes = (text: string): Uint8Array => Buffer.from(text)
 
 /** Topics of all kinds with some records, changed configs, something deleted. */
-export async function fill(
-  cluster: Cluster,
-  notes: Notes,
-  nodes: readonly number[],
-): Promise<void> {
+export async function fill(cluster: Cluster, notes: Notes, nodes: readonly number[]): Promise<void> {
   const everywhere = { partitions: 1, replicationFactor: nodes.length }
   await createTopic(cluster, { ...everywhere, name: SPREAD, partitions: 2 })
   await growTopic(cluster, SPREAD, 3)
@@ -169,9 +155,7 @@ export async function formGroups(
   for (const { groupId } of await listAllGroups(cluster)) {
     if (groupId.startsWith(FEATURE_PREFIX)) continue
     const found = await fetchCommitted(new Coordinator(cluster, groupId), groupId, null, 10_000)
-    const offsets = found
-      .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
-      .toSorted(byPlace)
+    const offsets = found.map(({ topic, partition, offset }) => ({ topic, partition, offset })).toSorted(byPlace)
     const { memberId, generation: generationId } = member
     const living = groupId === 'living' ? { member: { memberId, generationId } } : {}
     groups.push({ groupId, offsets, ...living })

@@ -15,13 +15,7 @@ import { ChronikServer } from '../../src/chaos/processes/server.ts'
 import { releasedBuild } from './checkout.ts'
 import { describeCluster } from './describe.ts'
 import { beginFeatures, fillFeatures, TRANSACTIONAL } from './features.ts'
-import {
-  fixturesDirectory,
-  HTTP_TOKEN,
-  type NotedStores,
-  partitionsOf,
-  writeFixture,
-} from './fixture.ts'
+import { fixturesDirectory, HTTP_TOKEN, type NotedStores, partitionsOf, writeFixture } from './fixture.ts'
 import { linkTopic } from './link-source.ts'
 import { Notes } from './notes.ts'
 import { findRelease, type Release } from './releases.ts'
@@ -73,12 +67,7 @@ class Nodes {
   readonly #program: string
   readonly #tokenFile: string
 
-  private constructor(
-    program: string,
-    tokenFile: string,
-    servers: ChronikServer[],
-    joining: ChronikServer,
-  ) {
+  private constructor(program: string, tokenFile: string, servers: ChronikServer[], joining: ChronikServer) {
     const bootstrap = servers.map(({ port }) => ({ host: '127.0.0.1', port }))
     this.cluster = new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: 20_000 })
     this.#joining = joining
@@ -206,11 +195,7 @@ async function noteStores(nodes: Nodes, cluster: Cluster, root: string): Promise
   }
 }
 
-async function make(
-  release: Release,
-  { name, nodes: ids, end }: Kind,
-  target: string,
-): Promise<void> {
+async function make(release: Release, { name, nodes: ids, end }: Kind, target: string): Promise<void> {
   const root = mkdtempSync(path.join(tmpdir(), 'chronik-released-'))
   const program = path.join(releasedBuild(release), 'bin', 'chronik')
   const hasStores = release.level >= Level.TIERS && ids.length > 1

@@ -41,17 +41,10 @@ export function withRow(rows: readonly Row[], row: Row, isCurrent: IsCurrent): R
 }
 
 /** Rows of commands that are not among `steps` are dropped. */
-export function formatReport(
-  steps: readonly Step[],
-  rows: readonly Row[],
-  isCurrent: IsCurrent,
-): string {
+export function formatReport(steps: readonly Step[], rows: readonly Row[], isCurrent: IsCurrent): string {
   const cells = steps.map((step) => {
     const row = rowOf(rows, step)
-    const outcome =
-      row === undefined
-        ? ['', NOT_RUN, '', '']
-        : [row.commit, row.result, String(row.seconds), row.note]
+    const outcome = row === undefined ? ['', NOT_RUN, '', ''] : [row.commit, row.result, String(row.seconds), row.note]
     return [step.suite, `\`${step.command}\``, ...outcome]
   })
   return [
@@ -62,9 +55,7 @@ export function formatReport(
 }
 
 function summaryOf(steps: readonly Step[], rows: readonly Row[], isCurrent: IsCurrent): string {
-  const current = steps
-    .flatMap((step) => rowOf(rows, step) ?? [])
-    .filter(({ commit }) => isCurrent(commit))
+  const current = steps.flatMap((step) => rowOf(rows, step) ?? []).filter(({ commit }) => isCurrent(commit))
   const count = (result: Result): number => current.filter((row) => row.result === result).length
   const commit = current[0]?.commit
   const where = commit === undefined ? '' : ` on commit ${commit}`

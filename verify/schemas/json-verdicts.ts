@@ -23,16 +23,12 @@ export function checkJsonSchemaVerdict(seed: number): boolean {
   const pair = [original, changed(original, random)].map((schema) => JSON.stringify(schema))
   const [reader = '', writer = ''] = random.chance(0.5) ? pair : pair.toReversed()
   const load = (text: string) => loadJsonSchema({ type: 'JSON', text, references: [] }, false)
-  if (reader === writer || jsonSchemaDifferences(load(reader), load(writer), false).length > 0)
-    return false
+  if (reader === writer || jsonSchemaDifferences(load(reader), load(writer), false).length > 0) return false
   const compile = (text: string) => ajv.removeSchema().compile(JSON.parse(text) as object)
   const [reads, writes] = [compile(reader), compile(writer)]
   for (let i = 0; i < 300; i++) {
     const value = randomValue(random, 0)
-    assert(
-      !writes(value) || reads(value),
-      `reader ${reader}\nwriter ${writer}\nvalue ${JSON.stringify(value)}`,
-    )
+    assert(!writes(value) || reads(value), `reader ${reader}\nwriter ${writer}\nvalue ${JSON.stringify(value)}`)
   }
   return true
 }
@@ -44,11 +40,8 @@ function randomSchema(random: Prng, depth: number): object {
 }
 
 function randomKeyword(random: Prng, depth: number): [string, unknown] {
-  const schema = (): unknown =>
-    random.chance(0.2) ? random.chance(0.3) : randomSchema(random, depth + 1)
-  const some = <T>(items: readonly T[]): T[] => [
-    ...new Set([random.pick(items), random.pick(items)]),
-  ]
+  const schema = (): unknown => (random.chance(0.2) ? random.chance(0.3) : randomSchema(random, depth + 1))
+  const some = <T>(items: readonly T[]): T[] => [...new Set([random.pick(items), random.pick(items)])]
   const makers: (() => [string, unknown])[] = [
     () => ['type', some(TYPES)],
     () => ['enum', some(SCALARS)],
@@ -63,10 +56,7 @@ function randomKeyword(random: Prng, depth: number): [string, unknown] {
     () => ['properties', Object.fromEntries(some(NAMES).map((name) => [name, schema()]))],
     () => ['patternProperties', { [random.pick(['^x', 'a$'])]: schema() }],
     () => ['dependencies', { a: random.chance(0.5) ? some(NAMES) : schema() }],
-    () => [
-      random.pick(['additionalProperties', 'additionalItems', 'items', 'not', 'propertyNames']),
-      schema(),
-    ],
+    () => [random.pick(['additionalProperties', 'additionalItems', 'items', 'not', 'propertyNames']), schema()],
     () => [random.pick(['anyOf', 'allOf', 'items']), [schema(), schema()]],
   ]
   return random.pick(makers)()
@@ -82,10 +72,7 @@ function changed(schema: object, random: Prng): object {
         ? Object.values(value as object)
         : [value].flat()
       places.push(
-        ...(inner.filter((each) => each instanceof Object && !Array.isArray(each)) as Record<
-          string,
-          unknown
-        >[]),
+        ...(inner.filter((each) => each instanceof Object && !Array.isArray(each)) as Record<string, unknown>[]),
       )
     }
   }
@@ -98,7 +85,5 @@ function changed(schema: object, random: Prng): object {
 function randomValue(random: Prng, depth: number): unknown {
   if (depth > 2 || random.chance(0.3 + 0.2 * depth)) return random.pick(SCALARS)
   const items = Array.from({ length: random.below(4) }, () => randomValue(random, depth + 1))
-  return random.chance(0.4)
-    ? items
-    : Object.fromEntries(items.map((item) => [random.pick([...NAMES, 'x', 'c']), item]))
+  return random.chance(0.4) ? items : Object.fromEntries(items.map((item) => [random.pick([...NAMES, 'x', 'c']), item]))
 }

@@ -9,10 +9,7 @@ export const CHRONIK = path.join(import.meta.dirname, '../../bin/chronik')
 const WAIT_MS_MAX = 120_000
 const POLL_MS = 100
 
-export async function until(
-  what: () => string,
-  holds: () => boolean | Promise<boolean>,
-): Promise<void> {
+export async function until(what: () => string, holds: () => boolean | Promise<boolean>): Promise<void> {
   for (let waitedMs = 0; !(await holds()); waitedMs += POLL_MS) {
     assert.ok(waitedMs < WAIT_MS_MAX, `timed out: ${what()}`)
     await sleep(POLL_MS)
@@ -45,8 +42,7 @@ export class MachineProcess {
   /** Of the latest process of each shard, by index. */
   get shardPids(): number[] {
     const pids: number[] = []
-    for (const [, index, pid] of this.output.matchAll(/shard=(\d+) pid=(\d+)/g))
-      pids[Number(index)] = Number(pid)
+    for (const [, index, pid] of this.output.matchAll(/shard=(\d+) pid=(\d+)/g)) pids[Number(index)] = Number(pid)
     return pids
   }
 

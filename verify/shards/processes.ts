@@ -50,14 +50,11 @@ async function machines(t: TestContext) {
     return stdout
   }
   const get = async (path: string, headers = {}) =>
-    (
-      await fetch(`http://${at('http')}${path}`, { headers: { connection: 'close', ...headers } })
-    ).text()
+    (await fetch(`http://${at('http')}${path}`, { headers: { connection: 'close', ...headers } })).text()
   const status = async () => JSON.parse(await get('/api/v1/cluster')) as ClusterStatus
   const fill = async (): Promise<void> => {
     await run('topic create t --partitions 4')
-    for (const [i, record] of RECORDS.entries())
-      await run(`produce t --partition ${i}`, `${record}\n`)
+    for (const [i, record] of RECORDS.entries()) await run(`produce t --partition ${i}`, `${record}\n`)
   }
   const checkRecords = async () =>
     assert.deepEqual((await run('consume t --until-end')).trim().split('\n').toSorted(), RECORDS)
@@ -94,10 +91,7 @@ test('a single machine survives crashes, and goes back to one node', options, as
 
   assert.equal(await (await start(1).says(/start with --shards 2/)).exited, 2)
   // All shards change their Raft addresses at once, as when a single machine grows into a cluster.
-  machine = await start(
-    1,
-    `--shards 2 --raft ${at('raft', 2)} --set chronik.stop.wait.ms=600000`,
-  ).ready()
+  machine = await start(1, `--shards 2 --raft ${at('raft', 2)} --set chronik.stop.wait.ms=600000`).ready()
   await run('cluster wait')
   await run('cluster remove 2 --yes')
   assert.equal(await machine.stop(), 0, machine.output)
@@ -143,8 +137,7 @@ test('three machines found a cluster, and a fourth replaces one', options, async
   const [, , third] = await Promise.all([member(1), member(2), member(3)])
   const totals = async (of: 'leaders' | 'replicas') =>
     [...Map.groupBy((await status()).nodes, ({ machine }) => machine)].map(
-      ([name, shards]) =>
-        `${name}: ${shards.reduce((sum, shard) => sum + shard[of], 0)} on ${shards.length}`,
+      ([name, shards]) => `${name}: ${shards.reduce((sum, shard) => sum + shard[of], 0)} on ${shards.length}`,
     )
   await fill()
   await run('cluster wait')
@@ -166,13 +159,9 @@ test('every shard has TLS, SASL, the audit log and tiered storage', options, asy
   mkdirSync(`${root}/bucket`)
   const sets = `--set chronik.audit.topic=audit --set chronik.object.store=file://${root}/bucket`
   await launch(`--config ${root}/secure/node-1/chronik.toml --shards 2 ${sets}`).ready()
-  const admin = (line: string, input?: string) =>
-    run(`${line} --command-config secure/admin.properties`, input)
-  await admin(
-    'topic create t --partitions 2 --config remote.storage.enable=true --config segment.bytes=4096',
-  )
-  for (const partition of [0, 1, 0, 1])
-    await admin(`produce t --partition ${partition}`, `${'x'.repeat(3_000)}\n`)
+  const admin = (line: string, input?: string) => run(`${line} --command-config secure/admin.properties`, input)
+  await admin('topic create t --partitions 2 --config remote.storage.enable=true --config segment.bytes=4096')
+  for (const partition of [0, 1, 0, 1]) await admin(`produce t --partition ${partition}`, `${'x'.repeat(3_000)}\n`)
   const authorization = `Bearer ${readFileSync(`${root}/secure/node-1/http-token`, 'utf8').trim()}`
   assert.match(await get('/metrics'), /UNAUTHORIZED/)
   await until(

@@ -16,10 +16,7 @@ import { SIM_SECRET } from '../../src/server/testing/sim-cluster.ts'
 export const FOUNDERS = [1, 2, 3]
 export const STOP_WAIT_MS = 120_000
 
-const hosted = <T extends Pick<Address, 'port'>>(at: T): T & Address => ({
-  ...at,
-  host: `shard-${at.port % 100}`,
-})
+const hosted = <T extends Pick<Address, 'port'>>(at: T): T & Address => ({ ...at, host: `shard-${at.port % 100}` })
 export const kafkaOf = (machine: number): Address => hosted({ port: 9000 + 10 * machine })
 const raftOf = (machine: number): Address => hosted({ port: 9100 + 10 * machine })
 

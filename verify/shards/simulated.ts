@@ -36,47 +36,27 @@ class Scenario {
   constructor(seed: number) {
     this.#simulation = new Simulation(seed, options.log ? { log: console.log } : {})
     this.#machines = FOUNDERS.map((id) => new SimMachine(this.#simulation, id))
-    this.#client = new Cluster(this.#simulation.host('client').boot(), {
-      bootstrap: FOUNDERS.map(kafkaOf),
-    })
+    this.#client = new Cluster(this.#simulation.host('client').boot(), { bootstrap: FOUNDERS.map(kafkaOf) })
   }
 
   async run(): Promise<void> {
     await this.#finish('the start', Promise.all(this.#machines.map((one) => one.start(2))))
-    await this.#finish(
-      'the topic',
-      createTopic(this.#client, { name: 't', partitions: PARTITIONS }),
-    )
+    await this.#finish('the topic', createTopic(this.#client, { name: 't', partitions: PARTITIONS }))
     await this.#check()
-    for (const step of [
-      this.#grow,
-      this.#crash,
-      this.#restartTwo,
-      this.#holdTogether,
-      this.#loseDisk,
-    ]) {
+    for (const step of [this.#grow, this.#crash, this.#restartTwo, this.#holdTogether, this.#loseDisk]) {
       const { chance } = this.#simulation
       const one = chance.pick(this.#machines)
       await step.call(this, one, chance.pick(this.#machines.filter((other) => other !== one)))
       await this.#check()
     }
-    await this.#finish(
-      'the shutdown of all',
-      Promise.all(this.#machines.map(({ supervisor }) => supervisor.leave())),
-    )
+    await this.#finish('the shutdown of all', Promise.all(this.#machines.map(({ supervisor }) => supervisor.leave())))
   }
 
   async #grow(one: SimMachine): Promise<void> {
-    await this.#finish(
-      'the stop',
-      Promise.all(this.#machines.map(({ supervisor }) => supervisor.stop())),
-    )
+    await this.#finish('the stop', Promise.all(this.#machines.map(({ supervisor }) => supervisor.stop())))
     await this.#finish('the start', Promise.all(this.#machines.map((each) => each.start(SHARDS))))
     await this.#check()
-    const result = await this.#finish(
-      'the plan',
-      one.nodes.get(0)!.admin.scaling.balance({ execute: true }),
-    )
+    const result = await this.#finish('the plan', one.nodes.get(0)!.admin.scaling.balance({ execute: true }))
     assert.ok(result.ok, JSON.stringify(result))
     await this.#check()
     const used = new Set(partitionsOf(one).flatMap(({ replicas }) => replicas))
@@ -152,9 +132,7 @@ class Scenario {
       await this.#pass(500)
     }
     const { nodes } = this.#machines[0]!.nodes.get(0)!.admin.view()
-    const voters = nodes
-      .filter(({ role }) => role === 'voter')
-      .map(({ machine }) => Number(machine))
+    const voters = nodes.filter(({ role }) => role === 'voter').map(({ machine }) => Number(machine))
     assert.deepEqual(
       voters.toSorted((a, b) => a - b),
       FOUNDERS,
@@ -163,27 +141,20 @@ class Scenario {
 
   #isComplete({ supervisor, nodes }: SimMachine): boolean {
     const admins = [...nodes.values()].map(({ admin }) => admin)
-    const held = admins
-      .flatMap((admin) => admin.partitionsOf('t'))
-      .filter(({ logEnd }) => logEnd !== null)
+    const held = admins.flatMap((admin) => admin.partitionsOf('t')).filter(({ logEnd }) => logEnd !== null)
     return (
       supervisor.readiness().ready &&
       admins.every((admin) => admin.view().suspects === undefined) &&
       held.length === PARTITIONS &&
       new Set(held.map(({ partition }) => partition)).size === PARTITIONS &&
-      held.every(
-        (one) => one.highWatermark === this.#acknowledged && one.reassignment === undefined,
-      )
+      held.every((one) => one.highWatermark === this.#acknowledged && one.reassignment === undefined)
     )
   }
 
   async #finish<T>(what: string, work: Promise<T>): Promise<T> {
     let isSettled = false
     void Promise.allSettled([work]).then(() => (isSettled = true))
-    await this.#simulation.run({
-      untilMs: this.#simulation.nowMs + STEP_MS_MAX,
-      until: () => isSettled,
-    })
+    await this.#simulation.run({ untilMs: this.#simulation.nowMs + STEP_MS_MAX, until: () => isSettled })
     assert.ok(isSettled, `${what} does not finish`)
     return work
   }
@@ -196,17 +167,13 @@ class Scenario {
 const partitionsOf = ({ nodes }: SimMachine) => nodes.get(0)!.admin.partitionsOf('t')
 
 const leadershipsOf = ({ nodes }: SimMachine): number =>
-  [...nodes.values()].flatMap(({ nodeId, admin }) =>
-    admin.partitionsOf('t').filter(({ leader }) => leader === nodeId),
-  ).length
+  [...nodes.values()].flatMap(({ nodeId, admin }) => admin.partitionsOf('t').filter(({ leader }) => leader === nodeId))
+    .length
 
 async function runSeeds(first: number, count: number): Promise<void> {
   for (let seed = first; seed < first + count; seed++) {
     await new Scenario(seed).run().catch((cause: unknown) => {
-      throw new Error(
-        `${String(cause)}\nnode verify/shards/simulated.ts --seeds 1 --seed ${seed} --log`,
-        { cause },
-      )
+      throw new Error(`${String(cause)}\nnode verify/shards/simulated.ts --seeds 1 --seed ${seed} --log`, { cause })
     })
   }
 }

@@ -138,12 +138,7 @@ export async function list(client: Client, names: readonly string[] = [TOPIC]): 
     world.recorder.also(also, { kind: 'read', register: existenceOf(wanted), value, stale })
     if (wanted !== TOPIC || found === undefined) continue
     const partitions = String(found.partitions.length)
-    world.recorder.also(also, {
-      kind: 'read',
-      register: `partitions of ${TOPIC}`,
-      value: partitions,
-      stale,
-    })
+    world.recorder.also(also, { kind: 'read', register: `partitions of ${TOPIC}`, value: partitions, stale })
     const register = `id of ${TOPIC}`
     world.recorder.also(also, { kind: 'read', register, value: found.topicId, stale })
   }
@@ -194,13 +189,12 @@ async function alter(client: Client): Promise<void> {
 }
 
 /** Copying rests for a while, or the topic keeps all that it has on disk from then on, and what it has there alone. */
-const TIERING: readonly (readonly [string, (chance: Prng) => Readonly<Record<string, string>>])[] =
-  [
-    ['on', (chance) => ({ ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' })],
-    ['on', (chance) => ({ ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' })],
-    ['resting', () => ({ 'remote.log.copy.disable': 'true', ...KEEPS_ALL })],
-    ['off', () => ({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })],
-  ]
+const TIERING: readonly (readonly [string, (chance: Prng) => Readonly<Record<string, string>>])[] = [
+  ['on', (chance) => ({ ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' })],
+  ['on', (chance) => ({ ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' })],
+  ['resting', () => ({ 'remote.log.copy.disable': 'true', ...KEEPS_ALL })],
+  ['off', () => ({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })],
+]
 const KEEPS_ALL = { 'local.retention.ms': '-2', 'local.retention.bytes': '-2' }
 
 async function alterTiering(client: Client): Promise<void> {
@@ -251,9 +245,5 @@ async function takeIdentity(client: Client): Promise<void> {
     throwIfError(answer.errorCode, 'InitProducerId')
     return answer
   }
-  await ask(client, call, ({ producerId, producerEpoch }) => ({
-    kind: 'identity',
-    producerId,
-    producerEpoch,
-  }))
+  await ask(client, call, ({ producerId, producerEpoch }) => ({ kind: 'identity', producerId, producerEpoch }))
 }

@@ -26,9 +26,7 @@ export async function runAger(client: Client): Promise<void> {
       replicationFactor: Math.min(3, world.plan.nodes),
       configs: {
         ...tieredConfigs(chance),
-        ...(expires
-          ? chance.pick([{ 'retention.bytes': '20000' }, { 'retention.ms': '700' }])
-          : {}),
+        ...(expires ? chance.pick([{ 'retention.bytes': '20000' }, { 'retention.ms': '700' }]) : {}),
       },
     })
     const producerId = await identity(client)
@@ -36,10 +34,7 @@ export async function runAger(client: Client): Promise<void> {
       if (expires) world.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
       const place = { topic, incarnation }
       const resending = { over: false }
-      const others = Promise.all([
-        fill(client, place, resending),
-        endTiering(client, place, resending),
-      ])
+      const others = Promise.all([fill(client, place, resending), endTiering(client, place, resending)])
       await sendAndResend(client, { ...place, producerId, trimmed: 0.1 })
       resending.over = true
       await others
@@ -50,11 +45,7 @@ export async function runAger(client: Client): Promise<void> {
 }
 
 /** So that segments come to their end. */
-async function fill(
-  client: Client,
-  place: Place,
-  until: { readonly over: boolean },
-): Promise<void> {
+async function fill(client: Client, place: Place, until: { readonly over: boolean }): Promise<void> {
   const { chance } = client
   // Another process to whoever reads the history: it does not wait for what is sent again at the same time.
   const filler = { ...client, name: `${client.name}-filler` }

@@ -43,9 +43,7 @@ export function planTiering(chance: Prng): TieringPlan {
 }
 
 /** Of every node of today's build. */
-export function bucketConfig({
-  cacheBytes,
-}: TieringPlan): Readonly<Partial<Record<keyof BrokerConfigs, string>>> {
+export function bucketConfig({ cacheBytes }: TieringPlan): Readonly<Partial<Record<keyof BrokerConfigs, string>>> {
   return {
     ...SIM_S3_CONFIGS,
     'chronik.object.cache.bytes': String(cacheBytes),

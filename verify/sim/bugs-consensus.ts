@@ -36,12 +36,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R2: what was verified is acknowledged before it is durable, and the leader counts itself so',
     nodes: 3,
     needs: { faults: ['cut-all', 'kill-all-then-cut'], syncSlowness: 60 },
-    plant: () =>
-      replace(
-        Durability.prototype,
-        'acknowledgeable',
-        (_self, _original, [, verified]) => verified,
-      ),
+    plant: () => replace(Durability.prototype, 'acknowledgeable', (_self, _original, [, verified]) => verified),
   },
   {
     name: 'vote-not-kept',
@@ -49,9 +44,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['kill-in-election', 'cascade', 'kill-all'] },
     plant: () => {
-      const told = replace(Durability.prototype, 'hasVoted', (self, _original, [term]) =>
-        self.hasTerm(term),
-      )
+      const told = replace(Durability.prototype, 'hasVoted', (self, _original, [term]) => self.hasTerm(term))
       const kept = replace(Log.prototype, 'saveHardState', (_self, original, [state]) =>
         original({ ...state, votedFor: undefined }),
       )
@@ -94,10 +87,8 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
       const lazy = withFiles(env, (file) =>
         withFile(file, { sync: () => (recovering ? Promise.resolve() : file.sync()) }),
       )
-      const syncDirectory = (path: string): Promise<void> =>
-        recovering ? Promise.resolve() : disk.syncDirectory(path)
-      const connect: typeof network.connect = (address, options) =>
-        network.connect(address, options)
+      const syncDirectory = (path: string): Promise<void> => (recovering ? Promise.resolve() : disk.syncDirectory(path))
+      const connect: typeof network.connect = (address, options) => network.connect(address, options)
       return { ...withDisk(lazy, { syncDirectory }), network: { listen, connect } }
     },
   },
@@ -119,10 +110,7 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R9: whoever believes to lead answers reads, without asking the others',
     nodes: 3,
     needs: { faults: ['depose-leader', 'pause-leader'] },
-    plant: () =>
-      replace(RaftGroup.prototype, 'confirm', (self) =>
-        Promise.resolve(self.raft.role === 'leader'),
-      ),
+    plant: () => replace(RaftGroup.prototype, 'confirm', (self) => Promise.resolve(self.raft.role === 'leader')),
   },
   {
     name: 'commit-by-log-end',
@@ -153,14 +141,10 @@ export const CONSENSUS_BUGS: readonly Bug[] = [
     what: 'R10: deleted records are gone on the leader, and the others never hear of it',
     nodes: 3,
     plant: () => {
-      const answered = replace(
-        RaftGroup.prototype,
-        'advanceLogStart',
-        (_self, original, [offset]) => {
-          void original(offset)
-          return Promise.resolve(true)
-        },
-      )
+      const answered = replace(RaftGroup.prototype, 'advanceLogStart', (_self, original, [offset]) => {
+        void original(offset)
+        return Promise.resolve(true)
+      })
       const told = replaceGetter(Raft.prototype, 'appendFields', (_self, original) => ({
         ...original(),
         logStart: asOffset(0),

@@ -8,8 +8,7 @@ import type { Bug } from './bugs.ts'
 type FileWrap = (file: DiskFile, path: string, env: Env) => DiskFile
 
 export function withFiles(env: Env, wrap: FileWrap): Env {
-  const open: Disk['open'] = async (path, mode, options) =>
-    wrap(await env.disk.open(path, mode, options), path, env)
+  const open: Disk['open'] = async (path, mode, options) => wrap(await env.disk.open(path, mode, options), path, env)
   return withDisk(env, { open })
 }
 
@@ -64,9 +63,7 @@ export const DISK_BUGS: readonly Bug[] = [
     name: 'segments-not-synced',
     what: 'only the journal is ever synced',
     wrap: () => (env) =>
-      withFiles(env, (file, path) =>
-        isJournal(path) ? file : withFile(file, { sync: async () => {} }),
-      ),
+      withFiles(env, (file, path) => (isJournal(path) ? file : withFile(file, { sync: async () => {} }))),
   },
   {
     name: 'names-not-synced',
@@ -136,9 +133,7 @@ export const DISK_BUGS: readonly Bug[] = [
     needs: { faults: ['sync-error', 'power-cut'] },
     wrap: () => (env) =>
       withFiles(env, (file) =>
-        withFile(file, {
-          sync: () => file.sync().catch((error: unknown) => env.log.debug(String(error))),
-        }),
+        withFile(file, { sync: () => file.sync().catch((error: unknown) => env.log.debug(String(error))) }),
       ),
   },
   {
@@ -163,10 +158,7 @@ export const DISK_BUGS: readonly Bug[] = [
     what: 'the node is never woken by a timer',
     wrap: () => (env) => ({
       ...env,
-      timers: {
-        soon: (callback) => env.timers.soon(callback),
-        after: () => ({ cancel: () => {} }),
-      },
+      timers: { soon: (callback) => env.timers.soon(callback), after: () => ({ cancel: () => {} }) },
     }),
   },
 ]

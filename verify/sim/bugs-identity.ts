@@ -22,10 +22,7 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     name: 'damage-ignored',
     what: 'R5: a replica that has found its bytes damaged goes on as if they were not, and is not healed',
     nodes: 3,
-    needs: {
-      faults: ['kill-all', 'rolling-restart'],
-      damages: Array<'bit-flip'>(6).fill('bit-flip'),
-    },
+    needs: { faults: ['kill-all', 'rolling-restart'], damages: Array<'bit-flip'>(6).fill('bit-flip') },
     plant: () => replaceGetter(Log.prototype, 'damage', () => undefined),
   },
   {
@@ -60,14 +57,10 @@ export const IDENTITY_BUGS: readonly Bug[] = [
     needs: { damages: ['wipe'], victim: 1 },
     plant: () => {
       const nodes = new WeakMap<Formation, ClusterNode>()
-      const known = replace(
-        ClusterNode.prototype,
-        'setFormation',
-        (self, original, [formation]) => {
-          nodes.set(formation, self)
-          original(formation)
-        },
-      )
+      const known = replace(ClusterNode.prototype, 'setFormation', (self, original, [formation]) => {
+        nodes.set(formation, self)
+        original(formation)
+      })
       const told = replace(Formation.prototype, 'receive', (self, original, [from, body]) => {
         const node = nodes.get(self)
         const status = JSON.parse(decoder.decode(body)) as {

@@ -7,13 +7,7 @@ import { withFile, withFiles } from './bugs-disk.ts'
 import type { Bug } from './bugs.ts'
 import { replace } from './replace.ts'
 
-const AWAY = [
-  'long-down',
-  'long-down',
-  'kill-leader',
-  'rolling-restart',
-  'kill-in-catch-up',
-] as const
+const AWAY = ['long-down', 'long-down', 'kill-leader', 'rolling-restart', 'kill-in-catch-up'] as const
 
 export const INSTALL_BUGS: readonly Bug[] = [
   {
@@ -22,8 +16,7 @@ export const INSTALL_BUGS: readonly Bug[] = [
     nodes: 3,
     mode: 'full',
     needs: { faults: AWAY },
-    plant: () =>
-      replace(OutgoingInstalls.prototype, 'find', () => Promise.resolve({ snapshot: undefined })),
+    plant: () => replace(OutgoingInstalls.prototype, 'find', () => Promise.resolve({ snapshot: undefined })),
   },
   {
     name: 'local-start-for-readers',

@@ -25,8 +25,7 @@ export const MEMORY_BUGS: readonly Bug[] = [
     name: 'clean-too-early',
     what: 'an extent makes all of a log clean, also what waits for its write',
     needs: REUSING,
-    plant: () =>
-      replace(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
+    plant: () => replace(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
   },
 ]
 

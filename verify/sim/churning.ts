@@ -43,9 +43,7 @@ async function live(client: Client, producer: Producer, topic: string): Promise<
     const token = `${incarnation}/${name}/${startedMs.toFixed(3)}/${i}`
     const bytes = chance.pick([100, 1_000, 100_000])
     const record = { topic, incarnation, partition: chance.below(2), token, bytes }
-    const { value, retried } = await attempt(client, () =>
-      produce(client, producer, PLAN, [record]),
-    )
+    const { value, retried } = await attempt(client, () => produce(client, producer, PLAN, [record]))
     if (value?.[0] !== 'ok' || retried) return false
   }
   if (!(await readAll(client, topic, incarnation))) return false
@@ -97,11 +95,7 @@ export async function createWith(
   return outcome === 'ok' && !retried && value !== undefined ? incarnationOf(value) : undefined
 }
 
-export async function removeTopic(
-  client: Client,
-  topic: string,
-  incarnation: string,
-): Promise<boolean> {
+export async function removeTopic(client: Client, topic: string, incarnation: string): Promise<boolean> {
   const { world, name, cluster } = client
   const common = { kind: 'write', register: existenceOf(topic), value: 'absent' } as const
   const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
@@ -145,11 +139,7 @@ const GROUP = 'churned'
 async function commitFor(client: Client, topic: string, incarnation: string): Promise<boolean> {
   const { world, name, cluster } = client
   const offset = client.chance.below(1_000_000)
-  const common = {
-    kind: 'write',
-    register: `offset in ${incarnation}`,
-    value: String(offset),
-  } as const
+  const common = { kind: 'write', register: `offset in ${incarnation}`, value: String(offset) } as const
   const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const { outcome, retried } = await attempt(client, () =>
     commitOffsets(
@@ -160,23 +150,14 @@ async function commitFor(client: Client, topic: string, incarnation: string): Pr
       cluster.requestTimeoutMs,
     ),
   )
-  world.recorder.end(begun, {
-    ...common,
-    retried,
-    outcome: outcome === 'ok' ? 'ok' : 'indeterminate',
-  })
+  world.recorder.end(begun, { ...common, retried, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
   return outcome === 'ok' && !retried
 }
 
 async function askFor(client: Client, topic: string, incarnation: string): Promise<void> {
   const { cluster } = client
   const call = () =>
-    fetchCommitted(
-      new Coordinator(cluster, GROUP),
-      GROUP,
-      [{ topic, partition: 0 }],
-      cluster.requestTimeoutMs,
-    )
+    fetchCommitted(new Coordinator(cluster, GROUP), GROUP, [{ topic, partition: 0 }], cluster.requestTimeoutMs)
   await ask(client, call, (found) => ({
     kind: 'read',
     register: `offset in ${incarnation}`,

@@ -90,8 +90,7 @@ export const CLUSTER_STRIKES: Readonly<Record<ClusterFaultName, Strike>> = {
   },
   pause: (targets, chance) => pause(targets, targets.node, chance),
   'pause-leader': (targets, chance) => pause(targets, leader(targets, chance), chance),
-  'rolling-restart': (targets, chance) =>
-    rollingRestart(targets, chance, shuffled(targets.nodes, chance)),
+  'rolling-restart': (targets, chance) => rollingRestart(targets, chance, shuffled(targets.nodes, chance)),
   partition,
   'isolate-leader': (targets, chance) => {
     const one = leader(targets, chance)
@@ -134,9 +133,7 @@ export function shuffled<T>(items: readonly T[], chance: Prng): T[] {
 }
 
 function pairs(nodes: readonly SimNode[]): (readonly [string, string])[] {
-  return nodes.flatMap((a, i) =>
-    nodes.slice(i + 1).map((b): readonly [string, string] => [a.host.name, b.host.name]),
-  )
+  return nodes.flatMap((a, i) => nodes.slice(i + 1).map((b): readonly [string, string] => [a.host.name, b.host.name]))
 }
 
 function killInElection(targets: FaultTargets, chance: Prng): void {
@@ -184,9 +181,7 @@ function cascade({ nodes, later }: FaultTargets, chance: Prng): void {
 function pause({ later }: FaultTargets, node: SimNode, chance: Prng): void {
   if (!node.host.alive || node.host.paused) return
   node.host.pause()
-  later(chance.pick([chance.between(10, 300), chance.between(500, 4_000)]), () =>
-    node.host.resume(),
-  )
+  later(chance.pick([chance.between(10, 300), chance.between(500, 4_000)]), () => node.host.resume())
 }
 
 function rollingRestart(targets: FaultTargets, chance: Prng, left: readonly SimNode[]): void {
@@ -229,11 +224,7 @@ const bothWays = ([a, b]: Way): Way[] => [
 const sides = (some: readonly SimNode[], others: readonly SimNode[]): Way[] =>
   some.flatMap((a) => others.map((b): Way => [a.host.name, b.host.name]))
 
-function block(
-  { simulation, later }: FaultTargets,
-  ways: readonly Way[],
-  durationMs: number,
-): void {
+function block({ simulation, later }: FaultTargets, ways: readonly Way[], durationMs: number): void {
   for (const [from, to] of ways) simulation.network.block(from, to)
   later(durationMs, () => {
     for (const [from, to] of ways) simulation.network.unblock(from, to)

@@ -67,9 +67,7 @@ async function create(client: Client): Promise<boolean> {
   }
   const replicationFactor = Math.min(3, world.plan.nodes)
   while (world.phase !== 'over') {
-    await attempt(client, () =>
-      createTopic(cluster, { name: COMPACTED, partitions: 1, replicationFactor, configs }),
-    )
+    await attempt(client, () => createTopic(cluster, { name: COMPACTED, partitions: 1, replicationFactor, configs }))
     const { value: topics } = await attempt(client, () => listTopics(cluster))
     const found = topics?.find(({ name }) => name === COMPACTED)
     if (found !== undefined) {

@@ -8,11 +8,7 @@ import { crcOf, tokenOf } from '../../src/chaos/history/tokens.ts'
 import { attempt, GROUP, pause, placeOf, TOPIC, type Client } from './world.ts'
 
 const POLL_MS = 200
-const FETCH = {
-  fetchWaitMs: 100,
-  fetchBytesMax: 512 * 1024,
-  partitionBytesMax: 128 * 1024,
-} as const
+const FETCH = { fetchWaitMs: 100, fetchBytesMax: 512 * 1024, partitionBytesMax: 128 * 1024 } as const
 
 export function readRecord(record: ConsumedRecord, incarnation = record.topic): SeenRecord {
   const { partition, offset, key, value } = record
@@ -21,11 +17,7 @@ export function readRecord(record: ConsumedRecord, incarnation = record.topic): 
 
 export async function runReader(client: Client): Promise<void> {
   const { world, chance, name } = client
-  const consumer = new Consumer(client.cluster, {
-    ...FETCH,
-    onOutOfRange: 'beginning',
-    retryBackoffMs: 50,
-  })
+  const consumer = new Consumer(client.cluster, { ...FETCH, onOutOfRange: 'beginning', retryBackoffMs: 50 })
   let assigned = 0
   while (world.phase !== 'over') {
     const seek = world.phase === 'working' && chance.chance(0.02)
@@ -54,10 +46,9 @@ function notePlaces({ world }: Client, reader: string, consumer: Pick<Consumer, 
 
 /** Having read everything is progress too. */
 function isAtEnd({ world }: Client, consumer: Consumer): boolean {
-  return Array.from({ length: world.partitions }, (_, partition) => ({
-    topic: TOPIC,
-    partition,
-  })).every((partition) => consumer.position(partition) === consumer.highWatermark(partition))
+  return Array.from({ length: world.partitions }, (_, partition) => ({ topic: TOPIC, partition })).every(
+    (partition) => consumer.position(partition) === consumer.highWatermark(partition),
+  )
 }
 
 /** Goes on in the partitions that it has, unless it seeks; begins new ones at the start. */
@@ -67,19 +58,9 @@ function assign({ world, chance, name }: Client, consumer: Consumer, seek: boole
     const offset = seek ? Math.max(0, at - chance.below(100)) : at
     return { topic: TOPIC, partition, offset }
   })
-  const positions = places.map(({ topic, partition, offset }) => ({
-    topic,
-    partition,
-    from: offset,
-  }))
+  const positions = places.map(({ topic, partition, offset }) => ({ topic, partition, from: offset }))
   world.recorder.note(name, { kind: 'assign', positions })
-  consumer.assign(
-    places.map(({ topic, partition, offset }): Assigned => ({
-      topic,
-      partition,
-      from: { offset },
-    })),
-  )
+  consumer.assign(places.map(({ topic, partition, offset }): Assigned => ({ topic, partition, from: { offset } })))
 }
 
 /** A member joins, works and commits, and at times leaves in good order and comes back. */

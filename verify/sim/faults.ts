@@ -134,8 +134,7 @@ const STRIKES: Readonly<Record<SomeFaultName, Strike>> = {
   ...STOP_STRIKES,
 }
 
-const isDamage = (name: SomeFaultName): name is DamageFaultName =>
-  Object.hasOwn(DAMAGE_STRIKES, name)
+const isDamage = (name: SomeFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_STRIKES, name)
 
 /** The page cache survives the kill, and then it doesn't: at once, or in the middle of the recovery. */
 function killThenCut({ node }: FaultTargets, chance: Prng): void {
@@ -153,9 +152,7 @@ function crashLoop(node: SimNode, chance: Prng, left: number): void {
   else node.powerCut()
   if (left === 0) return
   node.boot()
-  node.crashAtStep(chance.between(1, 100), chance.pick(['kill', 'cut']), () =>
-    crashLoop(node, chance, left - 1),
-  )
+  node.crashAtStep(chance.between(1, 100), chance.pick(['kill', 'cut']), () => crashLoop(node, chance, left - 1))
 }
 
 function diskFull({ simulation, node }: FaultTargets, chance: Prng): void {

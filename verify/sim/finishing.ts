@@ -40,8 +40,7 @@ export async function endClients(world: World): Promise<void> {
   const { simulation } = world
   const deadline = () => simulation.nowMs + END_MS_MAX
   world.enter('draining')
-  const producing = () =>
-    world.running().some((role) => role.startsWith('producer') || role === 'keeper')
+  const producing = () => world.running().some((role) => role.startsWith('producer') || role === 'keeper')
   await simulation.run({ until: () => !producing(), untilMs: deadline() })
   await requireRead(world)
   world.enter('over')
@@ -115,12 +114,7 @@ async function finalReads(client: Client): Promise<void> {
   if (world.plan.members > 0) await askCommitted(client)
 }
 
-async function readPartition(
-  client: Client,
-  topic: string,
-  incarnation: string,
-  partition: number,
-): Promise<void> {
+async function readPartition(client: Client, topic: string, incarnation: string, partition: number): Promise<void> {
   const { cluster, world, name } = client
   const limits = { timeoutMs: READ_MS_MAX }
   const begun = world.recorder.begin(name)
@@ -134,17 +128,10 @@ async function readPartition(
   let waits = 0
   for (;;) {
     records.push(...last.records)
-    world.recorder.note(name, {
-      kind: 'bytes',
-      topic: incarnation,
-      partition,
-      batches: last.batches,
-    })
+    world.recorder.note(name, { kind: 'bytes', topic: incarnation, partition, batches: last.batches })
     const { next: offset } = last
     if (offset >= end) break
-    last = await retrying(cluster, limits, () =>
-      fetchRaw(cluster, { topic, partition, offset }, incarnation),
-    )
+    last = await retrying(cluster, limits, () => fetchRaw(cluster, { topic, partition, offset }, incarnation))
     if (last.next > offset) continue
     // A new leader knows its high watermark only once it has committed something of its own.
     if (waits++ > CATCH_UP_WAITS) break

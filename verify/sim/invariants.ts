@@ -111,7 +111,9 @@ export class Invariants {
   }
 
   /** The replicas of each group in the processes that run, by `alive`. */
-  *replicas(alive: (node: number, incarnation: number) => boolean): Iterable<{
+  *replicas(
+    alive: (node: number, incarnation: number) => boolean,
+  ): Iterable<{
     readonly id: LogId
     readonly committed: Position
     readonly logStart: number
@@ -235,12 +237,7 @@ export class Invariants {
     const { stored } = group
     if (commit.epoch < 0) return
     if (comparePositions(commit, stored.end) > 0) {
-      this.#fail(
-        'commit-above-end',
-        node,
-        group,
-        `commits ${at(commit)} and ends at ${at(stored.end)}`,
-      )
+      this.#fail('commit-above-end', node, group, `commits ${at(commit)} and ends at ${at(stored.end)}`)
       return
     }
     const below = comparePositions(commit, facts.committed) < 0 ? commit : facts.committed
@@ -259,14 +256,7 @@ export class Invariants {
   #facts(id: LogId): GroupFacts {
     let facts = this.#groups.get(id)
     if (facts === undefined) {
-      facts = {
-        leaders: new Map(),
-        logStart: 0,
-        committed: NOTHING,
-        epochs: [],
-        seen: new Map(),
-        promised: new Map(),
-      }
+      facts = { leaders: new Map(), logStart: 0, committed: NOTHING, epochs: [], seen: new Map(), promised: new Map() }
       this.#groups.set(id, facts)
     }
     return facts
@@ -288,11 +278,7 @@ export function at({ epoch, offset }: Position): string {
 }
 
 /** The first committed epoch start, from the replica's first on and up to `below`, that the replica has otherwise or not at all. */
-function differing(
-  mine: readonly EpochStart[],
-  committed: readonly EpochStart[],
-  below: Position,
-): string | undefined {
+function differing(mine: readonly EpochStart[], committed: readonly EpochStart[], below: Position): string | undefined {
   const first = mine[0]?.epoch ?? Infinity
   for (const { epoch, start } of committed) {
     if (epoch < first || epoch > below.epoch) continue

@@ -30,14 +30,7 @@ import { hunt } from './hunt.ts'
 import { Pool, type Summary } from './pool.ts'
 import { runAnySeed } from './seed.ts'
 import { shrink } from './shrink.ts'
-import {
-  commandFor,
-  type Coverage,
-  OWN_MODES,
-  type OwnMode,
-  type SeedMode,
-  summarize,
-} from './summary.ts'
+import { commandFor, type Coverage, OWN_MODES, type OwnMode, type SeedMode, summarize } from './summary.ts'
 
 async function main(): Promise<number> {
   const { values } = commandLine(import.meta.filename, {
@@ -61,12 +54,10 @@ async function main(): Promise<number> {
   const bug = values.bug === undefined ? undefined : bugOf(values.bug)
   const mode = modeOf(values.mode ?? bug?.mode ?? 'full')
   const fits = (one: Bug): boolean => ownMode(one.mode) === ownMode(mode)
-  if (bug !== undefined && !fits(bug))
-    throw new Error(`--bug ${bug.name} is not for --mode ${mode}`)
+  if (bug !== undefined && !fits(bug)) throw new Error(`--bug ${bug.name} is not for --mode ${mode}`)
   const nodes = values.nodes === undefined ? undefined : Number(values.nodes)
   if (values.bugs) {
-    const bugs =
-      bug === undefined ? BUGS.filter((one) => values.mode === undefined || fits(one)) : [bug]
+    const bugs = bug === undefined ? BUGS.filter((one) => values.mode === undefined || fits(one)) : [bug]
     const from = Number(values.from)
     const seedsMax = Number(values.seeds ?? 30)
     const given = values.mode === undefined ? undefined : mode
@@ -76,8 +67,7 @@ async function main(): Promise<number> {
   }
   const wanted = values.builds === undefined ? undefined : buildsOf(values.builds)
   // Most planted errors, and nodes by themselves, need none.
-  const isOneBuild =
-    wanted === 'one' || nodes === 1 || ['operators', 'registry', 'link'].includes(mode)
+  const isOneBuild = wanted === 'one' || nodes === 1 || ['operators', 'registry', 'link'].includes(mode)
   const needsNone = bug === undefined ? isOneBuild : bug.builds === undefined
   const missing = needsNone ? undefined : whyMissing()
   if (missing !== undefined) {
@@ -115,9 +105,7 @@ async function main(): Promise<number> {
     count: Number(values.seeds),
     jobs: Number(values.jobs),
     untilMs: Date.now() + minutes * 60_000,
-    first: values.regressions
-      ? regressions().filter((one) => missing === undefined || one.builds === 'one')
-      : [],
+    first: values.regressions ? regressions().filter((one) => missing === undefined || one.builds === 'one') : [],
     bug: bug?.name,
   })
 }
@@ -234,9 +222,7 @@ function buildsOf(text: string): BuildCount {
   if (text === 'one' || text === 'two') return text
   const release = findRelease(text)
   if (release !== undefined) return release.version
-  throw new Error(
-    `--builds ${text}: one, two, ${RELEASES.map(({ version }) => version).join(', ')}`,
-  )
+  throw new Error(`--builds ${text}: one, two, ${RELEASES.map(({ version }) => version).join(', ')}`)
 }
 
 function bugOf(name: string): Bug {

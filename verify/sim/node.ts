@@ -240,9 +240,7 @@ export class SimNode {
     const founders = Array.from({ length: this.#plan.nodes }, (_, i) => i + 1)
     const addressOf = (id: number) => ({ host: nodeHost(id), port: RAFT_PORT })
     const others = founders.filter((id) => id !== this.id)
-    const join = (this.#seeds ?? (this.isUnmounted && others.length > 0 ? others : undefined))?.map(
-      addressOf,
-    )
+    const join = (this.#seeds ?? (this.isUnmounted && others.length > 0 ? others : undefined))?.map(addressOf)
     const peers = founders.map((nodeId) => ({ nodeId, ...addressOf(nodeId) }))
     return {
       raft: { host: this.#listensOn.host, port: RAFT_PORT },

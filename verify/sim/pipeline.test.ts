@@ -18,10 +18,7 @@ class Line {
     this.pipeline = new Pipeline(PLACE, manner, { codec: 'none' })
     this.#batches = Array.from({ length: count }, (_, ordinal) => {
       const batch = new ProduceBatch({ ...PLACE, ordinal, createdMs: 0, deadlineMs: 100 })
-      const settle = {
-        resolve: () => this.written.push(ordinal),
-        reject: () => this.lost.push(ordinal),
-      }
+      const settle = { resolve: () => this.written.push(ordinal), reject: () => this.lost.push(ordinal) }
       batch.append({ key: null, value: null, headers: [], timestampMs: 0 }, settle)
       this.pipeline.add(batch)
       return batch

@@ -38,11 +38,7 @@ export class Pipeline {
   /** Its producer gave a batch of this epoch up, or sent one past another that a former leader had not answered. */
   #ownGap = false
 
-  constructor(
-    { topic, partition }: TopicPartition,
-    manner: Manner,
-    options: Pick<BatchOptions, 'codec' | 'level'>,
-  ) {
+  constructor({ topic, partition }: TopicPartition, manner: Manner, options: Pick<BatchOptions, 'codec' | 'level'>) {
     this.topic = topic
     this.partition = partition
     this.#manner = manner

@@ -171,12 +171,7 @@ const STOPS_FROM = 2_000
 const NODES = [1, 3, 3, 3, 3, 3, 3, 5] as const
 const KIB = 1024
 
-export function makePlan(
-  chance: Prng,
-  mode: Mode,
-  wanted: Wanted = {},
-  conditions: Conditions = {},
-): Plan {
+export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditions: Conditions = {}): Plan {
   const nodes = wanted.nodes ?? chance.split('nodes').pick(NODES)
   const full = mode === 'full'
   const durationMs = durationMsOf(full)
@@ -184,9 +179,7 @@ export function makePlan(
   const damages = planDamages(chance.split('damage'), nodes, full, others.length, conditions)
   const builds = planBuilds(chance.split('builds'), nodes, wanted.builds)
   const upgrades =
-    builds === undefined
-      ? []
-      : planUpgrades(chance.split('upgrades'), builds, full, others.length + damages.length)
+    builds === undefined ? [] : planUpgrades(chance.split('upgrades'), builds, full, others.length + damages.length)
   const isTiered = conditions.tiers ?? chance.split('aging').chance(0.5)
   const ofStore =
     isTiered && (others.length > 0 || conditions.storeFaults !== undefined)
@@ -195,8 +188,7 @@ export function makePlan(
   const drawnWaitMs = chance.split('stopping').pick([0, 1_000, 4_000])
   // Whoever wants certain faults wants no nodes that are told to stop beside them.
   const stopWaitMs = conditions.stopWaitMs ?? (conditions.faults === undefined ? drawnWaitMs : 0)
-  const stops =
-    nodes > 1 && stopWaitMs > 0 && others.length > 0 ? planStops(chance.split('stops'), full) : []
+  const stops = nodes > 1 && stopWaitMs > 0 && others.length > 0 ? planStops(chance.split('stops'), full) : []
   const faults = [...others, ...damages, ...upgrades, ...ofStore, ...stops]
   const drawnDelayMs = chance.split('delay').pick([-1, -1, 0, 1_000, 5_000])
   const drawn = chance.split('victim').between(1, nodes)
@@ -240,22 +232,14 @@ export function makePlan(
     tiering: isTiered ? planTiering(chance.split('tiering')) : undefined,
     lastCut: chance.chance(0.6),
     lastStop: chance.chance(0.3),
-    lastLoss:
-      nodes > 1 &&
-      damages.length === 0 &&
-      (conditions.lastLoss ?? chance.split('loss').chance(0.1)),
+    lastLoss: nodes > 1 && damages.length === 0 && (conditions.lastLoss ?? chance.split('loss').chance(0.1)),
   }
 }
 
 const durationMsOf = (full: boolean): number => (full ? 30_000 : 5_000)
 
 /** Each seed has its own kinds and rates; some have none, to show that what is found is not the faults' doing. */
-function planFaults(
-  chance: Prng,
-  nodes: number,
-  full: boolean,
-  only?: readonly SomeFaultName[],
-): PlannedFault[] {
+function planFaults(chance: Prng, nodes: number, full: boolean, only?: readonly SomeFaultName[]): PlannedFault[] {
   const all = only ?? (nodes > 1 ? ALL_FAULTS : FAULTS)
   if (chance.chance(0.08) && only === undefined) return []
   const count = full ? chance.between(5, 30) : chance.between(1, 8)
@@ -297,12 +281,7 @@ function planBuilds(chance: Prng, nodes: number, wanted?: BuildCount): Build[] |
 }
 
 /** There is something to upgrade, or to take back, each time, unless other faults come in between. */
-function planUpgrades(
-  chance: Prng,
-  builds: readonly Build[],
-  full: boolean,
-  from: number,
-): PlannedFault[] {
+function planUpgrades(chance: Prng, builds: readonly Build[], full: boolean, from: number): PlannedFault[] {
   const count = full ? chance.between(2, 8) : chance.between(1, 3)
   let released = builds.filter((build) => build === 'released').length
   return Array.from({ length: count }, () => chance.between(50, durationMsOf(full) - 500))
@@ -344,9 +323,7 @@ function planProducer(
 
 /** The slower a disk, the longer it is between what is written and what is safe. */
 function planDisks(chance: Prng, nodes: number, all = chance.pick([1, 1, 10, 60])): number[] {
-  return Array.from({ length: nodes }, () =>
-    nodes === 1 ? 1 : chance.chance(0.2) ? chance.pick([1, 20, 100]) : all,
-  )
+  return Array.from({ length: nodes }, () => (nodes === 1 ? 1 : chance.chance(0.2) ? chance.pick([1, 20, 100]) : all))
 }
 
 /** Segments are closed once more is written to them, and only closed ones go into the bucket. */

@@ -82,8 +82,7 @@ export class Pool {
 }
 
 function broken(task: Task, code: number | null): Summary {
-  const text =
-    code === null ? `it took more than ${SEED_MS_MAX} ms` : `its process ended with ${code}`
+  const text = code === null ? `it took more than ${SEED_MS_MAX} ms` : `its process ended with ${code}`
   return {
     ...task,
     problems: [{ name: 'broken', where: `seed ${task.seed}`, text }],

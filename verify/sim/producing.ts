@@ -47,15 +47,11 @@ function optionsOf(plan: Settings): ProducerOptions {
 export async function runProducer(client: Client, plan: ProducerPlan): Promise<void> {
   // Version 0.1.0 takes, or calls out of order, what follows a batch that it refused.
   const isCareful = plan.manner === 'chronik' || client.world.plan.release === FIRST_RELEASE
-  const producer = isCareful
-    ? makeProducer(client, plan)
-    : new PipeliningProducer(client, optionsOf(plan), plan.manner)
+  const producer = isCareful ? makeProducer(client, plan) : new PipeliningProducer(client, optionsOf(plan), plan.manner)
   const lane = isCareful ? plan : { ...plan, pauseMs: plan.pauseMs * BURST_FACTOR }
   const counts = isCareful ? COUNTS : BURSTS
   const counter = { next: 0 }
-  const lanes = Array.from({ length: plan.lanes }, () =>
-    runLane(client, producer, lane, { counter, counts }),
-  )
+  const lanes = Array.from({ length: plan.lanes }, () => runLane(client, producer, lane, { counter, counts }))
   await Promise.all(lanes)
   await producer.close()
 }
@@ -106,18 +102,9 @@ export async function produce(
   const unsure = records.map(({ topic, incarnation, partition, token, bytes }): SentRecord => {
     const { key, value, crc } = world.content.make(token, bytes)
     sending.push({ topic, partition, key, value })
-    return {
-      topic: incarnation,
-      partition,
-      value: token,
-      crc,
-      outcome: 'indeterminate',
-      offset: -1,
-    }
+    return { topic: incarnation, partition, value: token, crc, outcome: 'indeterminate', offset: -1 }
   })
-  const body = (
-    sent: readonly SentRecord[],
-  ): Omit<Produce, 'process' | 'invoked' | 'completed' | 'invokedMs'> => ({
+  const body = (sent: readonly SentRecord[]): Omit<Produce, 'process' | 'invoked' | 'completed' | 'invokedMs'> => ({
     kind: 'produce',
     acks,
     idempotent,

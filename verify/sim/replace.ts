@@ -8,11 +8,7 @@ type Result<T, K extends keyof T> = ReturnType<Method<T, K>>
 export function replace<T extends object, K extends keyof T & string>(
   prototype: T,
   name: K,
-  body: (
-    self: T,
-    original: (...args: Args<T, K>) => Result<T, K>,
-    args: Args<T, K>,
-  ) => Result<T, K>,
+  body: (self: T, original: (...args: Args<T, K>) => Result<T, K>, args: Args<T, K>) => Result<T, K>,
 ): () => void {
   const before = Object.getOwnPropertyDescriptor(prototype, name)
   const original = before?.value as ((...args: Args<T, K>) => Result<T, K>) | undefined

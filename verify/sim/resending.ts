@@ -142,8 +142,7 @@ async function sendOnce({ cluster }: Client, topic: string, bytes: Uint8Array): 
   if (cluster.leaderOf(topic, PARTITION) === undefined) await cluster.refresh([topic])
   const leader = cluster.leaderOf(topic, PARTITION)
   throwIfError(leader === undefined ? ErrorCode.LEADER_NOT_AVAILABLE : 0, topic)
-  const connection =
-    leader === undefined ? await cluster.anyConnection() : await cluster.connectionTo(leader.node)
+  const connection = leader === undefined ? await cluster.anyConnection() : await cluster.connectionTo(leader.node)
   try {
     const answer = await connection.request(
       produce,

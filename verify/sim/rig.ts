@@ -46,8 +46,7 @@ export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig 
     { length: plan.nodes + (plan.spares ?? 0) },
     (_, i) => new SimNode({ id: i + 1, ...options, wayBack, tiers, departures }),
   )
-  const leaders = (): number[] =>
-    invariants.leaders((id, start) => machines[id - 1]?.runs(start) === true)
+  const leaders = (): number[] => invariants.leaders((id, start) => machines[id - 1]?.runs(start) === true)
   const inService = (): SimNode[] => machines.filter(({ service }) => service === 'in')
   const faults = new Faults(
     {

@@ -40,9 +40,7 @@ const SETUP_MS_MAX = 20_000
 /** A node that stops writes everything back, and some disks take a hundred times as long to sync. */
 const STOP_MS_MAX = 60_000
 
-export async function runSeed(
-  options: SeedOptions & { readonly mode: Mode },
-): Promise<ClusterSeedResult> {
+export async function runSeed(options: SeedOptions & { readonly mode: Mode }): Promise<ClusterSeedResult> {
   const { seed, mode, log } = options
   const simulation = new Simulation(seed, log === undefined ? {} : { log })
   const wanted = {
@@ -57,9 +55,7 @@ export async function runSeed(
   const takeOut = options.bug?.plant?.(bugChance)
   const report = (problem: Problem): void => world.report(problem)
   const wrap: typeof withBug = (env, nodeId) =>
-    watchUnknownFrames(withBug(env, nodeId), (text) =>
-      report({ name: 'node-failed', where: `node ${nodeId}`, text }),
-    )
+    watchUnknownFrames(withBug(env, nodeId), (text) => report({ name: 'node-failed', where: `node ${nodeId}`, text }))
   const { invariants } = world
   const { nodes, faults, tiers, wayBack, leaders } = buildRig({
     ...{ simulation, plan, products, wrap, invariants, report },
@@ -140,12 +136,7 @@ async function createLasting(client: Client): Promise<void> {
   for (;;) {
     let topicId = ''
     const call = async () => {
-      const created = await createTopic(cluster, {
-        name: TOPIC,
-        partitions,
-        replicationFactor,
-        configs,
-      })
+      const created = await createTopic(cluster, { name: TOPIC, partitions, replicationFactor, configs })
       topicId = created.topicId
       world.served.topic(TOPIC, topicId)
     }

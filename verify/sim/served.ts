@@ -49,9 +49,7 @@ export class Served {
   /** What the replicas know to be committed, whatever anybody was told; undefined for a topic without an id. */
   committedOf({ topic, partition }: TopicPartition): number | undefined {
     const id = this.#topicIds.get(topic) ?? topic.split('#')[1]
-    return id === undefined
-      ? undefined
-      : this.#invariants.committedOf(asLogId(`${id}-${partition}`))
+    return id === undefined ? undefined : this.#invariants.committedOf(asLogId(`${id}-${partition}`))
   }
 
   #must({ topic, partition }: TopicPartition, end: number, what: string): void {

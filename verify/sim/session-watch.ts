@@ -2,12 +2,7 @@
 // offset only grow, so a session must have reported at least what an earlier sessionless fetch saw.
 
 import { KafkaError, RequestError, throwIfError } from '../../src/client/client-error.ts'
-import {
-  type FetchedPlace,
-  type FetchPlace,
-  FetchSession,
-  placeKey,
-} from '../../src/client/fetch-session.ts'
+import { type FetchedPlace, type FetchPlace, FetchSession, placeKey } from '../../src/client/fetch-session.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import type { NetAddress } from '../../src/env/network.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
@@ -80,12 +75,10 @@ async function fetchWithoutSession({ cluster }: Client, node: NetAddress, places
   const { responses } = await connection.request(fetch, () => ({
     maxWaitMs: 0,
     minBytes: 0,
-    topics: places.map(
-      ({ topicId, partition, offset: fetchOffset, leaderEpoch: currentLeaderEpoch }) => ({
-        topicId,
-        partitions: [{ partition, fetchOffset, currentLeaderEpoch, partitionMaxBytes: 0 }],
-      }),
-    ),
+    topics: places.map(({ topicId, partition, offset: fetchOffset, leaderEpoch: currentLeaderEpoch }) => ({
+      topicId,
+      partitions: [{ partition, fetchOffset, currentLeaderEpoch, partitionMaxBytes: 0 }],
+    })),
   }))
   return responses.flatMap(({ partitions }) => partitions)
 }

@@ -70,15 +70,13 @@ function unrest(replicas: readonly Replica[], wiped: ReadonlySet<number>): strin
   const [first] = replicas
   if (first === undefined) return undefined
   const voters = first.group.voters.filter(({ nodeId }) => !wiped.has(nodeId))
-  if (replicas.length !== voters.length)
-    return `${replicas.length} of ${voters.length} replicas are open`
+  if (replicas.length !== voters.length) return `${replicas.length} of ${voters.length} replicas are open`
   const leading = replicas.filter(({ group }) => group.raft.established)
   if (leading.length !== 1) return `${leading.length} replicas lead`
   for (const { node, group } of replicas) {
     const { commit, end, suspect } = group.raft
     if (suspect) return `node ${node} has yet to be healed`
-    if (comparePositions(commit, end) === 0 && comparePositions(end, first.group.raft.end) === 0)
-      continue
+    if (comparePositions(commit, end) === 0 && comparePositions(end, first.group.raft.end) === 0) continue
     const [at, other] = [commit, end].map(({ epoch, offset }) => `(${epoch}, ${offset})`)
     return `node ${node} has the commit ${at} and the end ${other}, node ${first.node} ends at ${first.group.raft.end.offset}`
   }
@@ -128,11 +126,7 @@ async function digest({ stored }: ObservedGroup, from: number, below: number): P
   let crc = 0
   let bytes = 0
   for (let at = from as typeof stored.logStart; at < below;) {
-    const read = await stored.read({
-      from: at,
-      below: below as typeof at,
-      maxBytes: READ_BYTES_MAX,
-    })
+    const read = await stored.read({ from: at, below: below as typeof at, maxBytes: READ_BYTES_MAX })
     for (const chunk of read.chunks) crc = crc32c(chunk, crc)
     bytes += read.bytes
     if (read.next <= at) return `${bytes} bytes with CRC ${crc}, and then nothing at ${at}`

@@ -30,14 +30,7 @@ test('plans: some without faults, every fault in some, one node, three and five'
   const names = new Set(plans.flatMap(({ faults }) => faults.map(({ name }) => name)))
   assert.deepEqual(
     [...names].toSorted(),
-    [
-      ...FAULTS,
-      ...CLUSTER_FAULTS,
-      ...DAMAGE_FAULTS,
-      ...STORE_FAULTS,
-      ...BUILD_FAULTS,
-      ...STOP_FAULTS,
-    ].toSorted(),
+    [...FAULTS, ...CLUSTER_FAULTS, ...DAMAGE_FAULTS, ...STORE_FAULTS, ...BUILD_FAULTS, ...STOP_FAULTS].toSorted(),
   )
   for (const { faults, builds } of plans) {
     assert.ok(builds !== undefined || faults.length === 0 || faults.length >= 5)
@@ -45,8 +38,7 @@ test('plans: some without faults, every fault in some, one node, three and five'
 })
 
 test('plans: a third of the clusters have two builds, which changes nothing else', () => {
-  const planOf = (i: number, builds?: BuildCount): Plan =>
-    makePlan(new Prng(`plan ${i}`), 'full', { nodes: 3, builds })
+  const planOf = (i: number, builds?: BuildCount): Plan => makePlan(new Prng(`plan ${i}`), 'full', { nodes: 3, builds })
   const upgrades: readonly string[] = BUILD_FAULTS
   let drawn = 0
   for (let i = 0; i < 300; i++) {

@@ -101,12 +101,7 @@ async function writeOffset(client: Client, connect: Connect): Promise<void> {
       await connect()
     ).request(
       offsetCommit,
-      () => ({
-        groupId: GROUP,
-        generationIdOrMemberEpoch: -1,
-        memberId: '',
-        topics: [{ name: TOPIC, partitions }],
-      }),
+      () => ({ groupId: GROUP, generationIdOrMemberEpoch: -1, memberId: '', topics: [{ name: TOPIC, partitions }] }),
       { versionMax: OFFSETS_VERSION_MAX },
     )
     const code = answer.topics[0]?.partitions[0]?.errorCode ?? ErrorCode.NONE
@@ -134,9 +129,7 @@ async function writeRecord(client: Client, connect: Connect): Promise<void> {
     const records = buildBatch([{ key, value, timestampMs: client.env.clock.nowMs() }])
     const topicData = [{ name: TOPIC, partitionData: [{ index, records }] }]
     const request = { acks: -1, timeoutMs: ANSWER_MS_MAX, topicData }
-    const answer = await (
-      await connect()
-    ).request(produce, () => request, { versionMax: PRODUCE_VERSION_MAX })
+    const answer = await (await connect()).request(produce, () => request, { versionMax: PRODUCE_VERSION_MAX })
     const found = answer.responses[0]?.partitionResponses[0]
     throwIfError(found?.errorCode ?? 0, 'a record')
     return found?.baseOffset ?? -1

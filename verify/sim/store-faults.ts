@@ -38,10 +38,7 @@ const STORE = 's3'
 export const STORE_FAULT_SETTINGS = {
   'store-down': () => ({ isDown: true }),
   'store-slow': (chance) => ({ slowMs: chance.pick([50, 500, 3_000]) }),
-  'store-busy': (chance) => ({
-    slowDown: chance.pick([0.2, 0.8, 1]),
-    internalError: chance.pick([0, 0.3]),
-  }),
+  'store-busy': (chance) => ({ slowDown: chance.pick([0.2, 0.8, 1]), internalError: chance.pick([0, 0.3]) }),
   'store-full': () => ({ isFull: true }),
   'store-forbidden': () => ({ isForbidden: true }),
   'store-unheard': (chance) => ({ lostAnswer: chance.pick([0.1, 0.5]) }),
@@ -84,12 +81,7 @@ function lasting(faultsOf: (chance: Prng) => Partial<Faults>): Strike {
 }
 
 /** Another fault of the same kind may end it earlier. */
-export function sufferFor(
-  simulation: Simulation,
-  store: SimS3,
-  faults: Partial<Faults>,
-  durationMs: number,
-): void {
+export function sufferFor(simulation: Simulation, store: SimS3, faults: Partial<Faults>, durationMs: number): void {
   Object.assign(store.faults, faults)
   simulation.after(durationMs, () => {
     for (const name of Object.keys(faults) as (keyof Faults)[]) {
@@ -102,11 +94,7 @@ export function sufferFor(
 const FIRST_INDEX = 1000
 
 /** In most of the seeds that have faults at all. */
-export function planStoreFaults(
-  chance: Prng,
-  durationMs: number,
-  only?: readonly StoreFaultName[],
-): PlannedFault[] {
+export function planStoreFaults(chance: Prng, durationMs: number, only?: readonly StoreFaultName[]): PlannedFault[] {
   if (only === undefined && chance.chance(0.2)) return []
   const count = chance.between(1, Math.max(2, Math.floor(durationMs / 4_000)))
   return Array.from({ length: count }, (_, i) => ({

@@ -6,14 +6,7 @@ import type { Mode } from './plan.ts'
 import type { Problem } from './problems.ts'
 
 /** Each of these is a simulation of its own, in the folder of its name. */
-export const OWN_MODES = [
-  'operators',
-  'transactions',
-  'groups',
-  'membership',
-  'registry',
-  'link',
-] as const
+export const OWN_MODES = ['operators', 'transactions', 'groups', 'membership', 'registry', 'link'] as const
 export type OwnMode = (typeof OWN_MODES)[number]
 export type SeedMode = Mode | OwnMode
 
@@ -42,11 +35,7 @@ export interface SeedResult {
   readonly acknowledged: number
   readonly faults: number
   /** What `--without` can leave out. */
-  readonly planned: readonly {
-    readonly index: number
-    readonly name: string
-    readonly atMs: number
-  }[]
+  readonly planned: readonly { readonly index: number; readonly name: string; readonly atMs: number }[]
   /** What happened, line by line. */
   readonly story: readonly string[]
   readonly starts: number

@@ -5,12 +5,7 @@ import type { Connection, ConnectionHandlers, Network } from '../../src/env/netw
 import { FrameSplitter } from '../../src/protocol/frames.ts'
 import { decodeRequestHeader } from '../../src/protocol/headers.ts'
 import { join, type Api } from '../../src/protocol/message.ts'
-import {
-  decodeRequest,
-  decodeResponse,
-  encodeRequest,
-  encodeResponse,
-} from '../../src/protocol/requests.ts'
+import { decodeRequest, decodeResponse, encodeRequest, encodeResponse } from '../../src/protocol/requests.ts'
 import { NODE_PORT } from './node.ts'
 
 export interface Asked {
@@ -59,11 +54,7 @@ function tampered(connection: Connection, tamper: Tamper): Connection {
       const onData = (chunk: Uint8Array): void => {
         for (const frame of requests.push(chunk)) {
           const view = viewOf(frame)
-          const one = {
-            key: view.getInt16(0),
-            version: view.getInt16(2),
-            correlationId: view.getInt32(4),
-          }
+          const one = { key: view.getInt16(0), version: view.getInt16(2), correlationId: view.getInt32(4) }
           asked.set(one.correlationId, one)
           for (const kept of tamper.request?.(frame, one) ?? [frame]) handlers.onData(sized(kept))
         }

@@ -7,12 +7,7 @@ import type { MetadataImage } from '../../src/controller/metadata-image.ts'
 import type { MetadataView } from '../../src/controller/metadata-view.ts'
 import { PROBE_FOLDER } from '../../src/objects/checked-store.ts'
 import type { SimS3 } from '../../src/objects/testing/sim-s3.ts'
-import {
-  baseOffsetAt,
-  batchesIn,
-  lastOffsetAt,
-  leaderEpochAt,
-} from '../../src/records/batch-header.ts'
+import { baseOffsetAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../src/records/batch-header.ts'
 import { LEASE_FOLDER } from '../../src/tiering/fence/lease-markers.ts'
 import { decodeManifest, decodePage } from '../../src/tiering/manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../../src/tiering/manifest.ts'
@@ -136,8 +131,7 @@ export class TierWatch {
       if (base !== next) return `has a batch at ${base}, not ${next}`
       const epoch = this.#invariants.epochAt(log, base)
       const told = leaderEpochAt(bytes, at)
-      if (epoch !== told)
-        return `has a batch of epoch ${told} at ${base}, where ${epoch} was committed`
+      if (epoch !== told) return `has a batch of epoch ${told} at ${base}, where ${epoch} was committed`
       next = lastOffsetAt(bytes, at) + 1
     }
     return next < segment.to ? `ends at ${next}` : undefined
@@ -162,8 +156,7 @@ export class TierWatch {
         // Replicas of the released build have none, and let go of nothing.
         if (!(localStart > logStart) || !this.#exists(id)) continue
         const state = image.tiers.get(id)
-        if (state !== undefined && state.start <= logStart && localStart <= state.end.offset)
-          continue
+        if (state !== undefined && state.start <= logStart && localStart <= state.end.offset) continue
         const there = state === undefined ? 'nothing' : `${state.start} to ${state.end.offset}`
         const text = `it begins at ${localStart}, the log at ${logStart}, and the bucket has ${there}`
         this.#report({ name: 'released-too-much', where: `${id} on node ${node}`, text })
@@ -186,8 +179,7 @@ export class TierWatch {
       if (name.startsWith(LEASE_FOLDER) || name.startsWith(PROBE_FOLDER)) continue
       const [, topicId = '', partition = ''] = name.split('/')
       // What was uploaded before there is a manifest can't be told from what one may still lead to.
-      const isEarly =
-        image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
+      const isEarly = image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
       // A first upload that was complete but never committed looks like a lost topic's last copy (`RemoveOptions.sparesTopics`).
       const isSpared = this.#interruptedTopics.has(topicId) && !this.#everTieredTopics.has(topicId)
       if (!ledTo.has(name) && !isEarly && !isSpared) yield name
@@ -210,11 +202,7 @@ const TIDY_MS_MAX = 40_000
 const TIDYING_MS_MAX = 600_000
 
 /** For as long as clients work. */
-export function watchTiers(
-  world: World,
-  nodes: readonly SimNode[],
-  tiers: TierWatch | undefined,
-): void {
+export function watchTiers(world: World, nodes: readonly SimNode[], tiers: TierWatch | undefined): void {
   if (tiers === undefined) return
   const look = (): void => {
     if (world.phase === 'over') return

@@ -80,8 +80,7 @@ export async function requireLatestLevel({ world, nodes }: Upgraded): Promise<vo
   const later = (delayMs: number, run: () => void): void => simulation.after(delayMs, run)
   const operated = { simulation, nodes, leaders: () => [], later }
   // A node that is being removed may be switched off during the wait.
-  const levels = (): number[] =>
-    nodes.filter(({ service }) => service !== 'retired').map(({ level }) => level)
+  const levels = (): number[] => nodes.filter(({ service }) => service !== 'retired').map(({ level }) => level)
   const isLatest = (): boolean => levels().every((level) => level === KNOWN_LEVELS.max)
   const rise = async (): Promise<void> => {
     const untilMs = simulation.nowMs + Math.max(0, upgradeDelayMs) + RISEN_MS_MAX
@@ -116,10 +115,7 @@ async function changeInTurn(operated: Operated, chance: Prng, build: Build): Pro
 }
 
 /** To the first node that is up. What it refuses is left so: a node that is drained for longer harms nobody. */
-async function tell(
-  operated: Operated,
-  order: (admin: ClusterAdmin) => Promise<unknown>,
-): Promise<void> {
+async function tell(operated: Operated, order: (admin: ClusterAdmin) => Promise<unknown>): Promise<void> {
   const admin = operated.nodes.find(({ isUp }) => isUp)?.admin
   if (admin === undefined) return
   let answered = false
@@ -129,11 +125,7 @@ async function tell(
   await reached(operated, () => answered, ANSWER_MS_MAX)
 }
 
-async function reached(
-  { simulation, later }: Operated,
-  holds: () => boolean,
-  withinMs: number,
-): Promise<void> {
+async function reached({ simulation, later }: Operated, holds: () => boolean, withinMs: number): Promise<void> {
   const untilMs = simulation.nowMs + withinMs
   while (!holds() && simulation.nowMs < untilMs) {
     await new Promise<void>((resolve) => later(LOOK_EVERY_MS, resolve))

@@ -5,8 +5,7 @@ import type { SimNode } from './node.ts'
 import type { Problem } from './problems.ts'
 
 /** How the released build refuses a directory, and ends at metadata, of a later level. */
-const REFUSAL =
-  /needs a newer Chronik|written by a later version of Chronik|has formats of level|is at feature level/
+const REFUSAL = /needs a newer Chronik|written by a later version of Chronik|has formats of level|is at feature level/
 /** So long the others may take to notice that another build runs on a node now. */
 const NOTICED_MS_MAX = 3_000
 
@@ -51,10 +50,7 @@ export class WayBack {
   check(report: (problem: Problem) => void): void {
     const refused = this.#refused
     if (refused !== undefined && this.#nodes().every((node) => node.level <= this.#level)) {
-      report({
-        ...refused,
-        text: `although the cluster is at a level that it supports, ${refused.text}`,
-      })
+      report({ ...refused, text: `although the cluster is at a level that it supports, ${refused.text}` })
     }
   }
 }

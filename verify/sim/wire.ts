@@ -19,8 +19,7 @@ type Report = (name: 'wire-order' | 'out-of-order', text: string) => void
 export function watchWire(env: Env, report: Report): Env {
   const network: Network = {
     listen: (address, onConnection, options) => env.network.listen(address, onConnection, options),
-    connect: async (address, options) =>
-      watched(await env.network.connect(address, options), report),
+    connect: async (address, options) => watched(await env.network.connect(address, options), report),
   }
   return { ...env, network }
 }
@@ -59,10 +58,7 @@ function watched(connection: Connection, report: Report): Connection {
         continue
       }
       const wanted = next === undefined ? 'nothing' : `${next.correlationId} (API ${next.key})`
-      report(
-        'wire-order',
-        `${where}: the answer to request ${correlationId} came where ${wanted} was next`,
-      )
+      report('wire-order', `${where}: the answer to request ${correlationId} came where ${wanted} was next`)
     }
   }
   return {

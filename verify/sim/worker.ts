@@ -12,8 +12,7 @@ Error.stackTraceLimit = 0
 
 // Nearly all of the product runs here, and little of it often: V8 would spend a fifth of the time on its second optimizing compiler in
 // the first seeds, for functions that gain less than that. Other versions of it may not know the flag.
-if (process.versions.v8.startsWith('13.'))
-  setFlagsFromString('--invocation-count-for-turbofan=15000')
+if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-count-for-turbofan=15000')
 
 process.on('message', (task: Task) => {
   const bug = BUGS.find(({ name }) => name === task.bug)

@@ -137,10 +137,7 @@ export class World {
 
   cluster(env: Env, clientId: string): Cluster {
     return new Cluster(env, {
-      bootstrap: Array.from({ length: this.plan.nodes }, (_, i) => ({
-        host: nodeHost(i + 1),
-        port: NODE_PORT,
-      })),
+      bootstrap: Array.from({ length: this.plan.nodes }, (_, i) => ({ host: nodeHost(i + 1), port: NODE_PORT })),
       clientId,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       connectTimeoutMs: 500,

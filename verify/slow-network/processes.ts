@@ -96,9 +96,7 @@ async function positionsOf(client: Cluster): Promise<readonly string[]> {
     ...ends.map(({ topic, partition, offset }) => `${topic}-${partition} ends at ${offset}`),
     ...groups.flatMap(({ group, topics }) =>
       topics.flatMap(({ name, partitions }) =>
-        partitions.map(
-          ({ partition, offset }) => `${group} is at ${offset} in ${name}-${partition}`,
-        ),
+        partitions.map(({ partition, offset }) => `${group} is at ${offset} in ${name}-${partition}`),
       ),
     ),
   ]
@@ -107,69 +105,47 @@ async function positionsOf(client: Cluster): Promise<readonly string[]> {
 async function assertSame(copy: Cluster, source: Cluster): Promise<void> {
   assert.deepEqual(await positionsOf(copy), await positionsOf(source))
   for (let partition = 0; partition < LARGE_PARTITIONS; partition++) {
-    assert.deepEqual(
-      await readLog(copy, 'large', partition),
-      await readLog(source, 'large', partition),
-    )
+    assert.deepEqual(await readLog(copy, 'large', partition), await readLog(source, 'large', partition))
   }
 }
 
 const chronik = (...args: readonly string[]) => runOk(CHRONIK, args, { timeoutMs: STEP_MS_MAX })
 
-test(
-  'a slow network delays backup, restore and a link, and stops none',
-  { concurrency: 2 },
-  async (t) => {
-    const root = mkdtempSync(path.join(tmpdir(), 'chronik-slow-network-'))
-    const start = (name: string) => startNode(t, path.join(root, name))
-    const [source, restored, linked] = [
-      await start('source'),
-      await start('restored'),
-      await start('linked'),
-    ]
-    t.after(() => rmSync(root, { recursive: true }))
-    await fill(source.client)
-    const expected = await positionsOf(source.client)
-    assert.equal(expected.length, WIDE_PARTITIONS + LARGE_PARTITIONS + GROUPS)
-    const store = path.join(root, 'backups')
-    mkdirSync(store)
+test('a slow network delays backup, restore and a link, and stops none', { concurrency: 2 }, async (t) => {
+  const root = mkdtempSync(path.join(tmpdir(), 'chronik-slow-network-'))
+  const start = (name: string) => startNode(t, path.join(root, name))
+  const [source, restored, linked] = [await start('source'), await start('restored'), await start('linked')]
+  t.after(() => rmSync(root, { recursive: true }))
+  await fill(source.client)
+  const expected = await positionsOf(source.client)
+  assert.equal(expected.length, WIDE_PARTITIONS + LARGE_PARTITIONS + GROUPS)
+  const store = path.join(root, 'backups')
+  mkdirSync(store)
 
-    await t.test('backup', async () => {
-      await chronik(
-        'backup',
-        '-b',
-        source.bootstrap,
-        '--http',
-        source.http,
-        '--store',
-        store,
-        '--once',
-      )
-      await chronik('backup', 'verify', '--store', store)
-    })
+  await t.test('backup', async () => {
+    await chronik('backup', '-b', source.bootstrap, '--http', source.http, '--store', store, '--once')
+    await chronik('backup', 'verify', '--store', store)
+  })
 
-    const restore = t.test('restore', async () => {
-      await chronik('restore', '-b', restored.bootstrap, '--store', store)
-      await assertSame(restored.client, source.client)
-    })
+  const restore = t.test('restore', async () => {
+    await chronik('restore', '-b', restored.bootstrap, '--store', store)
+    await assertSame(restored.client, source.client)
+  })
 
-    const link = t.test('link', async () => {
-      const clusters = ['--from', source.bootstrap, '--bootstrap', linked.bootstrap]
-      const child = spawn(CHRONIK, ['link', 'start', ...clusters], {
-        stdio: ['ignore', 'ignore', 'inherit'],
-      })
-      try {
-        const untilMs = performance.now() + STEP_MS_MAX
-        while (child.exitCode === null && performance.now() < untilMs) {
-          if (isDeepStrictEqual(await positionsOf(linked.client), expected)) break
-          await sleep(3_000)
-        }
-        await assertSame(linked.client, source.client)
-      } finally {
-        child.kill('SIGKILL')
-        await ended(child)
+  const link = t.test('link', async () => {
+    const clusters = ['--from', source.bootstrap, '--bootstrap', linked.bootstrap]
+    const child = spawn(CHRONIK, ['link', 'start', ...clusters], { stdio: ['ignore', 'ignore', 'inherit'] })
+    try {
+      const untilMs = performance.now() + STEP_MS_MAX
+      while (child.exitCode === null && performance.now() < untilMs) {
+        if (isDeepStrictEqual(await positionsOf(linked.client), expected)) break
+        await sleep(3_000)
       }
-    })
-    await Promise.all([restore, link])
-  },
-)
+      await assertSame(linked.client, source.client)
+    } finally {
+      child.kill('SIGKILL')
+      await ended(child)
+    }
+  })
+  await Promise.all([restore, link])
+})

@@ -40,12 +40,7 @@ export function makeBatches(
   const batches = summary.map((batch): ModelBatch => {
     const own = bytes.slice(from, from + batch.bytes)
     from += batch.bytes
-    return {
-      base: batch.baseOffset,
-      last: batch.lastOffset,
-      bytes: own,
-      maxTimestampMs: batch.maxTimestampMs,
-    }
+    return { base: batch.baseOffset, last: batch.lastOffset, bytes: own, maxTimestampMs: batch.maxTimestampMs }
   })
   return { bytes, summary, batches }
 }

@@ -3,13 +3,7 @@
 import { asLogId, asOffset } from '../../src/base/brand.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { Store, StoredLog } from '../../src/storage/store.ts'
-import {
-  sameHardState,
-  type Image,
-  type LogModel,
-  type ModelEpoch,
-  type StoreModel,
-} from './model.ts'
+import { sameHardState, type Image, type LogModel, type ModelEpoch, type StoreModel } from './model.ts'
 
 export class FuzzFailure extends Error {
   override readonly name = 'FuzzFailure'
@@ -23,18 +17,9 @@ export function expect(condition: unknown, message: string): asserts condition {
 export type Settle = <T>(promise: T | Promise<T>) => Promise<T>
 
 /** Every log of the opened store is one that may have come back; the model then starts from what was found. */
-export async function checkRecovered(
-  model: StoreModel,
-  store: Store,
-  settle: Settle,
-  chance: Prng,
-): Promise<void> {
+export async function checkRecovered(model: StoreModel, store: Store, settle: Settle, chance: Prng): Promise<void> {
   const found = [...store.logs()]
-  const ids = new Set<string>([
-    ...model.ids(),
-    ...found.map((log) => log.id),
-    ...store.tombstones.keys(),
-  ])
+  const ids = new Set<string>([...model.ids(), ...found.map((log) => log.id), ...store.tombstones.keys()])
   expect(new Set(found.map((log) => log.id)).size === found.length, 'two logs have one id')
   for (const id of ids) {
     const log = found.find((one) => one.id === id)
@@ -53,21 +38,13 @@ export async function checkRecovered(
     expect(store.get(log.id) === log, `get(${id}) finds another log`)
     const known = may.logs.find((one) => one.incarnation === log.incarnation)
     const allowed = may.logs.map((one) => one.incarnation).join()
-    expect(
-      known !== undefined,
-      `log ${id} came back as incarnation ${log.incarnation}, allowed are [${allowed}]`,
-    )
+    expect(known !== undefined, `log ${id} came back as incarnation ${log.incarnation}, allowed are [${allowed}]`)
     await checkLog(known, log, settle, chance)
     model.recovered(id, known)
   }
 }
 
-async function checkLog(
-  model: LogModel,
-  log: StoredLog,
-  settle: Settle,
-  chance: Prng,
-): Promise<void> {
+async function checkLog(model: LogModel, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
   const name = `log ${log.id}`
   expect(Buffer.from(model.descriptor).equals(log.descriptor), `${name} has another descriptor`)
   const { epoch, offset } = log.durable
@@ -87,10 +64,7 @@ async function checkLog(
   }
   const hardState = model.hardStates.find((one) => sameHardState(one, log.hardState))
   const voted = model.hardStates.map((one) => one.term).join()
-  expect(
-    hardState !== undefined,
-    `${name}: hard state of term ${log.hardState.term}, allowed are [${voted}]`,
-  )
+  expect(hardState !== undefined, `${name}: hard state of term ${log.hardState.term}, allowed are [${voted}]`)
   expect(sameHardState(log.durableHardState, log.hardState), `${name}: hard state not durable`)
   model.settle(image, hardState)
   checkSegments(image, log)
@@ -115,8 +89,7 @@ function difference(image: Image, log: StoredLog, bytes: Uint8Array): string | u
   if (image.end !== log.end.offset) return 'another end'
   if (image.logStart !== log.logStart) return `log start ${image.logStart}`
   if (image.localStart !== Number(log.localStart)) return `local start ${image.localStart}`
-  if ((log.hardState.floor?.epoch ?? -1) < (image.floorEpoch ?? -1))
-    return 'reset without its floor'
+  if ((log.hardState.floor?.epoch ?? -1) < (image.floorEpoch ?? -1)) return 'reset without its floor'
   const epochs = describeEpochs(image.epochs)
   if (epochs !== describeEpochs(log.epochs.entries)) return `epochs ${epochs}`
   const expected = Buffer.concat(image.batches.map((batch) => batch.bytes))
@@ -128,8 +101,7 @@ function difference(image: Image, log: StoredLog, bytes: Uint8Array): string | u
 function describePlace(image: Image, at: number): string {
   let from = 0
   for (const batch of image.batches) {
-    if (at < from + batch.bytes.byteLength)
-      return `at byte ${at - from} of the batch at ${batch.base}`
+    if (at < from + batch.bytes.byteLength) return `at byte ${at - from} of the batch at ${batch.base}`
     from += batch.bytes.byteLength
   }
   return 'nowhere'
@@ -137,18 +109,12 @@ function describePlace(image: Image, at: number): string {
 
 /** The segments lie end to end, from the local start or before to the end. */
 export function checkSegments(image: Image, log: StoredLog): void {
-  expect(
-    log.localStart === image.localStart,
-    `log ${log.id}: bytes from ${log.localStart}, not ${image.localStart}`,
-  )
+  expect(log.localStart === image.localStart, `log ${log.id}: bytes from ${log.localStart}, not ${image.localStart}`)
   const segments = log.segments()
   const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
   expect(log.bytes === bytes, `log ${log.id}: ${log.bytes} bytes, but ${bytes} in its segments`)
   let end = segments[0]?.baseOffset ?? asOffset(image.end)
-  expect(
-    end <= image.localStart || image.batches.length === 0,
-    `log ${log.id}: first segment at ${end}`,
-  )
+  expect(end <= image.localStart || image.batches.length === 0, `log ${log.id}: first segment at ${end}`)
   for (const segment of segments) {
     expect(segment.baseOffset === end, `log ${log.id}: segment ${segment.baseOffset} after ${end}`)
     expect(segment.endOffset >= segment.baseOffset, `log ${log.id}: segment ends before it starts`)
@@ -158,24 +124,14 @@ export function checkSegments(image: Image, log: StoredLog): void {
 }
 
 /** The offset to scan from for each timestamp is that of the first batch that reaches it. */
-export async function checkTimestamps(
-  image: Image,
-  log: StoredLog,
-  settle: Settle,
-  chance: Prng,
-): Promise<void> {
+export async function checkTimestamps(image: Image, log: StoredLog, settle: Settle, chance: Prng): Promise<void> {
   if (image.batches.length === 0) return
   const timestampMs = chance.pick(image.batches).maxTimestampMs + chance.between(-1, 1)
   const below = chance.chance(0.5) ? image.end : chance.pick(image.batches).base
-  const first = image.batches.find(
-    (batch) => batch.maxTimestampMs >= timestampMs && batch.base < below,
-  )
+  const first = image.batches.find((batch) => batch.maxTimestampMs >= timestampMs && batch.base < below)
   const wanted = first === undefined ? undefined : Math.max(first.base, image.localStart)
   const found = await settle(log.seekTimestamp(timestampMs, asOffset(below)))
-  expect(
-    found === wanted,
-    `log ${log.id}: timestamp ${timestampMs} below ${below} found at ${found}, not ${wanted}`,
-  )
+  expect(found === wanted, `log ${log.id}: timestamp ${timestampMs} below ${below} found at ${found}, not ${wanted}`)
 }
 
 function describe(image: Image): string {

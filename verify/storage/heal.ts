@@ -70,11 +70,7 @@ function borderIn(image: Image, { from, to }: Damage, chance: Prng): number {
   return borders.length === 0 ? 0 : chance.pick(borders)
 }
 
-async function repairFirst(
-  log: StoredLog,
-  image: Image,
-  { settle, chance, release }: How,
-): Promise<void> {
+async function repairFirst(log: StoredLog, image: Image, { settle, chance, release }: How): Promise<void> {
   const { damage } = log
   if (damage === undefined) return
   // What the leader has let go of can't be had from it.
@@ -86,9 +82,7 @@ async function repairFirst(
     release(has)
     return
   }
-  const missing = image.batches.filter(
-    (batch) => batch.last >= damage.from && batch.base < damage.to,
-  )
+  const missing = image.batches.filter((batch) => batch.last >= damage.from && batch.base < damage.to)
   expect(missing.length > 0, `log ${log.id}: damage ${damage.from}..${damage.to} is not in the log`)
   while (missing.length > 0) {
     const part = missing.splice(0, chance.between(1, missing.length))

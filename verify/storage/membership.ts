@@ -31,11 +31,7 @@ export function drawVoters(life: Drawing): { readonly voters?: VoterSet } {
 }
 
 /** Before an install, as the Raft core does. Returns the field of the model's change. */
-export function raiseFloor(
-  life: Drawing,
-  log: StoredLog,
-  model: LogModel,
-): { readonly floorEpoch?: number } {
+export function raiseFloor(life: Drawing, log: StoredLog, model: LogModel): { readonly floorEpoch?: number } {
   if (!draws(life, 0.7)) return {}
   const state = withHigherFloor(life, log.hardState)
   log.saveHardState(state)

@@ -271,9 +271,7 @@ export class StoreModel {
   }
 
   allLive(): LogModel[] {
-    return [...this.#logs.values()]
-      .map((all) => all.at(-1))
-      .filter((log) => log?.dropped === false) as LogModel[]
+    return [...this.#logs.values()].map((all) => all.at(-1)).filter((log) => log?.dropped === false) as LogModel[]
   }
 
   created(log: LogModel): void {
@@ -284,12 +282,9 @@ export class StoreModel {
 
   /** Call at the time of the flush; the result is called when it has returned. */
   flushing(): () => void {
-    const marks = [...this.#logs.values()].flat().map((log) => ({
-      log,
-      upTo: log.accepted,
-      hardState: log.hardStates.at(-1),
-      dropped: log.dropped,
-    }))
+    const marks = [...this.#logs.values()]
+      .flat()
+      .map((log) => ({ log, upTo: log.accepted, hardState: log.hardStates.at(-1), dropped: log.dropped }))
     return () => {
       for (const { log, upTo, hardState, dropped } of marks) {
         log.flushed(upTo, hardState)

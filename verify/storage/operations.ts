@@ -13,15 +13,7 @@ import {
 import { makeBatches } from './batches.ts'
 import { expect, FuzzFailure } from './check.ts'
 import { drawTombstone, drawVoters, raiseFloor } from './membership.ts'
-import {
-  EMPTY,
-  holds,
-  lastEpoch,
-  LogModel,
-  sameHardState,
-  type Image,
-  type StoreModel,
-} from './model.ts'
+import { EMPTY, holds, lastEpoch, LogModel, sameHardState, type Image, type StoreModel } from './model.ts'
 import { pickLogConfig, type Feature, type Plan } from './plan.ts'
 
 /** One life of the store, as the operations see it. */
@@ -50,17 +42,11 @@ export function append(large: boolean): Operation {
     if (model.needsEpoch) startEpoch(life, log, model)
     const at = { base: log.end.offset, epoch: log.end.epoch, nowMs: life.nowMs() }
     const valueBytesMax = large ? plan.valueBytesLarge : plan.valueBytesSmall
-    const made = makeBatches(chance, at, {
-      batches: chance.between(1, large ? 2 : 4),
-      valueBytesMax,
-    })
+    const made = makeBatches(chance, at, { batches: chance.between(1, large ? 2 : 4), valueBytesMax })
     try {
       log.append(made.bytes, made.summary, { checked: chance.chance(0.5) })
     } catch (error) {
-      expect(
-        error instanceof StoreError && error.code === 'storage-full',
-        `append failed: ${String(error)}`,
-      )
+      expect(error instanceof StoreError && error.code === 'storage-full', `append failed: ${String(error)}`)
       expect(log.end.offset === at.base, 'a refused append was accepted')
       count(life, 'refused')
       return
@@ -94,10 +80,7 @@ function unusedEpoch(life: Life, model: LogModel): number {
 export const truncate: Operation = (life, log, model) => {
   const { chance } = life
   const { image } = model
-  const borders = [
-    ...image.batches.map((batch) => batch.last + 1),
-    ...image.epochs.map((e) => e.start),
-  ]
+  const borders = [...image.batches.map((batch) => batch.last + 1), ...image.epochs.map((e) => e.start)]
   const places = borders
     .filter((offset) => offset >= image.localStart)
     // A log may start inside a batch, but what is inside of one is never cut off: a log start is committed.
@@ -318,9 +301,7 @@ export const read: Operation = (life, log, model) => {
   life.watch(
     result.then(check, (error: unknown) => {
       // The log changed meanwhile: what was asked for may be gone.
-      const gone =
-        error instanceof StoreError &&
-        ['offset-out-of-range', 'not-local', 'closed'].includes(error.code)
+      const gone = error instanceof StoreError && ['offset-out-of-range', 'not-local', 'closed'].includes(error.code)
       expect(gone && !untouched(), `read ${log.id} ${from}..${below}: ${String(error)}`)
     }),
   )
@@ -334,9 +315,7 @@ function checkRead(
   const bytes = Buffer.concat(got.chunks)
   expect(bytes.byteLength === got.bytes, 'a read that counts its bytes wrong')
   const reasons = [images.before, images.now].map((image) => {
-    const wanted = image.batches.filter(
-      (batch) => batch.last >= request.from && batch.base < request.below,
-    )
+    const wanted = image.batches.filter((batch) => batch.last >= request.from && batch.base < request.below)
     let at = 0
     let taken = 0
     for (const batch of wanted) {
@@ -355,10 +334,7 @@ function checkRead(
     return got.next === next ? undefined : `next ${got.next} instead of ${next}`
   })
   const { from, below, maxBytes } = request
-  expect(
-    reasons.includes(undefined),
-    `read ${from}..${below} of at most ${maxBytes}: ${String(reasons[0])}`,
-  )
+  expect(reasons.includes(undefined), `read ${from}..${below} of at most ${maxBytes}: ${String(reasons[0])}`)
 }
 
 export const saveSnapshot: Operation = (life, log, model) => {

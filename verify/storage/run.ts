@@ -7,14 +7,7 @@ import { Simulation } from '../../src/env/sim/simulation.ts'
 import { KNOWN_LEVELS, Level } from '../../src/base/format-level.ts'
 import { openStore } from '../../src/storage/open-store.ts'
 import { StoreError, type Store, type StoredLog } from '../../src/storage/store.ts'
-import {
-  checkRecovered,
-  checkSegments,
-  checkTimestamps,
-  expect,
-  FuzzFailure,
-  readAll,
-} from './check.ts'
+import { checkRecovered, checkSegments, checkTimestamps, expect, FuzzFailure, readAll } from './check.ts'
 import { Fuse } from './fuse.ts'
 import { harm, healLog } from './heal.ts'
 import { StoreModel, type LogModel } from './model.ts'
@@ -116,8 +109,7 @@ class FuzzRun {
   async #checkFolders(store: Store): Promise<void> {
     const live = [...store.logs()].map((log) => `topic-${log.id}.${log.incarnation}`)
     const { files } = this.#host
-    const folders =
-      files.find(`${DIRECTORY}/logs`) === undefined ? [] : files.list(`${DIRECTORY}/logs`)
+    const folders = files.find(`${DIRECTORY}/logs`) === undefined ? [] : files.list(`${DIRECTORY}/logs`)
     const left = folders.map((entry) => entry.name).filter((name) => !live.includes(name))
     expect(left.length === 0, `folders of dropped logs are left: ${left.join()}`)
   }
@@ -259,19 +251,14 @@ class FuzzRun {
       await checkTimestamps(this.#liveModel(log).image, log, settle, chance)
     }
     this.#count('recoveries')
-    this.#note(
-      `recovered ${[...store.logs()].map((log) => `${log.id}:${log.end.offset}`).join(' ')}`,
-    )
+    this.#note(`recovered ${[...store.logs()].map((log) => `${log.id}:${log.end.offset}`).join(' ')}`)
     return store
   }
 
   #checkIdentity(store: Store): void {
     this.#directoryId ??= store.directoryId
     expect(store.directoryId === this.#directoryId, 'the directory has another identity')
-    expect(
-      store.generation > this.#generation,
-      `generation ${store.generation} after ${this.#generation}`,
-    )
+    expect(store.generation > this.#generation, `generation ${store.generation} after ${this.#generation}`)
     this.#generation = store.generation
   }
 
@@ -301,9 +288,7 @@ class FuzzRun {
   }
 
   #pickOperation(life: Life): Operation {
-    const usable = operations.WEIGHTED.filter(
-      ([, , feature]) => feature === undefined || this.#on(feature),
-    )
+    const usable = operations.WEIGHTED.filter(([, , feature]) => feature === undefined || this.#on(feature))
     let draw = life.chance.float() * usable.reduce((sum, [weight]) => sum + weight, 0)
     for (const [weight, operation] of usable) {
       draw -= weight

@@ -69,10 +69,7 @@ export function notAllowed(operation: AclOperation, resource: AclResource, name:
     case AclResource.group:
       return new ApiError('GROUP_AUTHORIZATION_FAILED', message(`group ${name}`))
     case AclResource.transactionalId:
-      return new ApiError(
-        'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
-        message(`transactional id ${name}`),
-      )
+      return new ApiError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', message(`transactional id ${name}`))
     default:
       return new ApiError('CLUSTER_AUTHORIZATION_FAILED', message('the cluster'))
   }

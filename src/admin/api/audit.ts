@@ -35,10 +35,7 @@ export function auditHttpChange(log: Logger, asker: Asker, change: HttpChange): 
   if (input['dryRun'] === true || (audit.onlyIf !== undefined && input[audit.onlyIf] !== true)) {
     return
   }
-  const named = [
-    ...Object.entries(change.params),
-    ...(audit.input ?? []).map((name) => [name, input[name]] as const),
-  ]
+  const named = [...Object.entries(change.params), ...(audit.input ?? []).map((name) => [name, input[name]] as const)]
   const fields = named
     .filter(([, value]) => value !== undefined)
     // In the log, `node` is the node that writes the line.

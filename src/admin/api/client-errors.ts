@@ -13,17 +13,11 @@ export function fromClient(error: unknown): ApiError | undefined {
   }
   if (error instanceof RequestError) {
     return error.mayBeDone
-      ? new ApiError(
-          'TIMED_OUT',
-          `the outcome is unknown, so check before retrying: ${error.message}`,
-        )
+      ? new ApiError('TIMED_OUT', `the outcome is unknown, so check before retrying: ${error.message}`)
       : new ApiError('UNREACHABLE', error.message)
   }
   if (error instanceof ProduceError) {
-    return new ApiError(
-      error.outcome === 'unknown' ? 'TIMED_OUT' : (error.error ?? 'UNREACHABLE'),
-      error.message,
-    )
+    return new ApiError(error.outcome === 'unknown' ? 'TIMED_OUT' : (error.error ?? 'UNREACHABLE'), error.message)
   }
   if (error instanceof TooManyPartsError) {
     return new ApiError('RECORD_LIST_TOO_LARGE', `${error.message}; read it with a Kafka consumer`)

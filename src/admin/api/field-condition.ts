@@ -9,21 +9,13 @@ export interface FieldCondition {
   /** Empty: the whole key or value. */
   readonly steps: readonly string[]
   /** Undefined: the field only has to exist. */
-  readonly comparison:
-    | { readonly operator: ComparisonOperator; readonly wanted: string }
-    | undefined
+  readonly comparison: { readonly operator: ComparisonOperator; readonly wanted: string } | undefined
 }
 
-const SYNONYMS: Readonly<Record<string, ComparisonOperator>> = {
-  '==': '=',
-  '===': '=',
-  '!==': '!=',
-  '<>': '!=',
-}
+const SYNONYMS: Readonly<Record<string, ComparisonOperator>> = { '==': '=', '===': '=', '!==': '!=', '<>': '!=' }
 const SPELLING = 'such as order.id=7 or total>100, with =, !=, <, <=, > or >='
 /** A quoted name in the path may contain an operator. */
-const CONDITION =
-  /^((?:\["(?:[^"\\]|\\.)*"\]|[^=<>!]|!(?![=~]))*)(?:(!==?|!~|<>|[<>]=?|={1,3})(.*))?$/s
+const CONDITION = /^((?:\["(?:[^"\\]|\\.)*"\]|[^=<>!]|!(?![=~]))*)(?:(!==?|!~|<>|[<>]=?|={1,3})(.*))?$/s
 const JOINED = /(&&|\|\||\s(and|or)\s)\s*[\w.$[\]]+\s*[=<>!]/i
 
 /** `path`, or `path`, an operator and a value. Throws ApiError `BAD_REQUEST`, which names `place`. */
@@ -32,9 +24,7 @@ export function parseCondition(text: string, place: string): FieldCondition {
   const [, before = '', sign, after = ''] = CONDITION.exec(text) ?? []
   const path = before.trim()
   if (path === '') {
-    throw refuse(
-      `expected a condition ${SPELLING}, but got ${text}; the path . is the whole key or value`,
-    )
+    throw refuse(`expected a condition ${SPELLING}, but got ${text}; the path . is the whole key or value`)
   }
   if (sign === '!~' || /~[^\]]*$/.test(path) || (sign === '=' && after.startsWith('~'))) {
     throw refuse(
@@ -46,24 +36,17 @@ export function parseCondition(text: string, place: string): FieldCondition {
     throw refuse(`write ${path}${after[0]}=${after.slice(1)}, or put a text in double quotes`)
   }
   if (JOINED.test(after) && !isJsonString(after.trim())) {
-    throw refuse(
-      `${text} looks like several conditions; give one at a time, or put the value in double quotes`,
-    )
+    throw refuse(`${text} looks like several conditions; give one at a time, or put the value in double quotes`)
   }
   const wanted = sign === '=' && path === before ? after : after.trim()
   return comparing(stepsOf(path, place), sign, wanted, place)
 }
 
 /** For a form with two inputs. Either of them may have the operator. */
-export function conditionOfInputs(
-  path: string,
-  value: string | undefined,
-  place: string,
-): FieldCondition {
+export function conditionOfInputs(path: string, value: string | undefined, place: string): FieldCondition {
   if (value === undefined) return parseCondition(path, place)
   if (/[=<>]\s*$/.test(path)) return parseCondition(`${path}${value}`, place)
-  const [, sign = '=', wanted = value] =
-    /^\s*(!=|[<>]=?(?=\s*[+-]?[\d.]+\s*$))\s*(.*)$/s.exec(value) ?? []
+  const [, sign = '=', wanted = value] = /^\s*(!=|[<>]=?(?=\s*[+-]?[\d.]+\s*$))\s*(.*)$/s.exec(value) ?? []
   return comparing(stepsOf(path.trim(), place), sign, wanted, place)
 }
 
@@ -87,14 +70,9 @@ function stepsOf(path: string, place: string): string[] {
   const found = [...text.matchAll(/\.([^.[\]]+)|\[(\d+)\]|\["((?:[^"\\]|\\.)*)"\]/gy)]
   if (found.map(([whole]) => whole).join('') !== text) {
     const examples = 'order.id, items[0].sku or ["name.with.dots"]'
-    throw new ApiError(
-      'BAD_REQUEST',
-      `${place}: ${path} is not a valid path: write it like ${examples}`,
-    )
+    throw new ApiError('BAD_REQUEST', `${place}: ${path} is not a valid path: write it like ${examples}`)
   }
-  return found.map(
-    ([, name, index, quoted = '']) => name ?? index ?? quoted.replace(/\\(.)/g, '$1'),
-  )
+  return found.map(([, name, index, quoted = '']) => name ?? index ?? quoted.replace(/\\(.)/g, '$1'))
 }
 
 /** The inverse of `stepsOf`. */

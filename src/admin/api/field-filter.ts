@@ -37,14 +37,7 @@ const HOLDS: Readonly<Record<ComparisonOperator, (order: number) => boolean>> = 
 }
 
 export class FieldFilter {
-  readonly counts: FieldCounts = {
-    tested: 0,
-    noField: 0,
-    notComparable: 0,
-    notJson: 0,
-    binary: 0,
-    encoded: 0,
-  }
+  readonly counts: FieldCounts = { tested: 0, noField: 0, notComparable: 0, notJson: 0, binary: 0, encoded: 0 }
   matched = 0
   /** The first content of the field that did not match, shortened. */
   example: string | undefined
@@ -103,9 +96,7 @@ export class FieldFilter {
       if (this.counts.noField < SAMPLED_RECORDS) this.#sample(root, [])
       return 'noField'
     }
-    return (
-      comparison === undefined || this.#compare(isWhole && isNested(field) ? text : field, json)
-    )
+    return comparison === undefined || this.#compare(isWhole && isNested(field) ? text : field, json)
   }
 
   /** `json` is the text that `field` was parsed from. */
@@ -149,8 +140,7 @@ const isNested = (value: unknown): value is object => typeof value === 'object' 
 
 function described(field: unknown): string {
   if (Array.isArray(field)) return 'an array'
-  if (isNested(field))
-    return `an object with ${Object.keys(field).slice(0, 5).join(', ') || 'no fields'}`
+  if (isNested(field)) return `an object with ${Object.keys(field).slice(0, 5).join(', ') || 'no fields'}`
   return JSON.stringify(field)
 }
 

@@ -33,25 +33,17 @@ export const page = (limitDefault: number, limitMax: number) => ({
     'Where the page starts: pass the `next` value of the previous page.',
     z.optional(z.string().check(z.maxLength(KAFKA_STRING_MAX))),
   ),
-  limit: about(
-    `The maximum number of entries; default ${limitDefault}.`,
-    z._default(whole(1, limitMax), limitDefault),
-  ),
+  limit: about(`The maximum number of entries; default ${limitDefault}.`, z._default(whole(1, limitMax), limitDefault)),
 })
 
 export const next = () =>
-  about(
-    'Pass this value as the `after` parameter to get the next page; null on the last page.',
-    z.nullable(z.string()),
-  )
+  about('Pass this value as the `after` parameter to get the next page; null on the last page.', z.nullable(z.string()))
 
 /** Bytes as JSON holds them. */
 export const jsonBytes = named(
   'Bytes',
   about(
     'Text if the bytes are UTF-8 without control characters other than tab and line breaks; otherwise base64.',
-    z.nullable(
-      z.union([z.strictObject({ text: z.string() }), z.strictObject({ base64: z.string() })]),
-    ),
+    z.nullable(z.union([z.strictObject({ text: z.string() }), z.strictObject({ base64: z.string() })])),
   ),
 )

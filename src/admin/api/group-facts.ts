@@ -55,9 +55,7 @@ export async function listGroupsOf(here: Here): Promise<GroupList> {
   const known = { groups: [], led: new Set<number>(), partitions: partitionsKnown(here) }
   return {
     coordinators: new Map(
-      lists.flatMap(({ nodeId, list }) =>
-        (list?.groups ?? []).map(({ groupId }) => [groupId, nodeId] as const),
-      ),
+      lists.flatMap(({ nodeId, list }) => (list?.groups ?? []).map(({ groupId }) => [groupId, nodeId] as const)),
     ),
     complete: isComplete([...told, known]),
   }
@@ -90,22 +88,17 @@ export async function summariesOf(
     ),
   )
   const turns = new Turns(here.timers)
-  const counts = (name: string): boolean =>
-    topic === undefined ? mayDescribeTopic(may, name) : name === topic
+  const counts = (name: string): boolean => (topic === undefined ? mayDescribeTopic(may, name) : name === topic)
   await keepTopics(turns, committed, counts)
   // A response that comes late must not add offsets whose lag was not asked for.
   const offsets = new Map(committed)
-  const positions = [...offsets.values()].flatMap((list) =>
-    list.filter(({ shareLag }) => shareLag === undefined),
-  )
+  const positions = [...offsets.values()].flatMap((list) => list.filter(({ shareLag }) => shareLag === undefined))
   const omitted = new Map<string, readonly TopicPartition[]>()
   for (const [id, list] of offsets) {
     const assigned = (groups.get(id)?.members ?? [])
       .flatMap(({ assignment }) => assignment)
       .filter((one) => counts(one.topic))
-    const partitions = partitionsWithoutCommit(list, assigned, (name) =>
-      here.admin.partitionCount(name),
-    )
+    const partitions = partitionsWithoutCommit(list, assigned, (name) => here.admin.partitionCount(name))
     omitted.set(id, partitions)
     await turns.take((list.length + partitions.length) / OFFSETS_PER_STEP)
   }
@@ -158,17 +151,10 @@ export function exists({ admin }: Here, { topic, partition }: TopicPartition): b
   return partition < admin.partitionCount(topic)
 }
 
-async function lagOf(
-  here: Here,
-  turns: Turns,
-  partitions: readonly Committed[],
-  lags: Lags,
-): Promise<number | null> {
+async function lagOf(here: Here, turns: Turns, partitions: readonly Committed[], lags: Lags): Promise<number | null> {
   await turns.take(partitions.length / OFFSETS_PER_STEP)
   const existing = partitions.filter((one) => exists(here, one))
-  return sumOfKnown(
-    existing.map((one) => (one.shareLag === undefined ? lags.lagOf(one) : one.shareLag)),
-  )
+  return sumOfKnown(existing.map((one) => (one.shareLag === undefined ? lags.lagOf(one) : one.shareLag)))
 }
 
 export function stateOf(text: string): State {

@@ -19,14 +19,8 @@ type QueueFigures = NonNullable<OffsetRow['queue']>
 type Place = Omit<OffsetRow, 'end' | 'lag' | 'queue'>
 
 /** Sorted by topic and partition. */
-export async function offsetRowsOf(
-  here: Here,
-  group: DescribedGroup,
-  coordinator: Coordinator,
-): Promise<OffsetRow[]> {
-  const rows = await (group.type === 'share'
-    ? shareRows(here, group)
-    : consumerRows(here, group, coordinator))
+export async function offsetRowsOf(here: Here, group: DescribedGroup, coordinator: Coordinator): Promise<OffsetRow[]> {
+  const rows = await (group.type === 'share' ? shareRows(here, group) : consumerRows(here, group, coordinator))
   const byTopic = new Map<string, Record<number, OffsetRow>>()
   for await (const row of new Turns(here.timers).each(rows)) {
     const ofTopic = byTopic.get(row.topic) ?? {}
@@ -83,8 +77,7 @@ async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<Offse
     ...{ topic, partition, committed: startOffset, metadata: null, member: null, lag },
     end: ends.get(keyOf({ topic, partition })) ?? null,
     queue: {
-      waiting:
-        lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),
+      waiting: lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),
       inFlight: figures.inFlight,
       redelivered: figures.redelivered,
       archived: figures.archived,

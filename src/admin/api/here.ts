@@ -62,10 +62,7 @@ export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
 }
 
 /** Of a node that is yet to serve: all but `losses` is refused, with the reason. */
-export function hereBeforeServing(
-  there: Pick<Here, 'losses' | 'timers'>,
-  reason: () => string,
-): Here {
+export function hereBeforeServing(there: Pick<Here, 'losses' | 'timers'>, reason: () => string): Here {
   const refuse = (): never => {
     throw new ApiError('NOT_READY', `the node does not know its cluster yet: ${reason()}`)
   }

@@ -81,10 +81,7 @@ function checked(schema: Fields, value: unknown, what: 'field' | 'parameter'): u
 }
 
 /** The schema that a part of the value was held against; of a union, the union. */
-function schemaAt(
-  schema: z.core.$ZodType,
-  [key, ...rest]: readonly string[],
-): z.core.$ZodType | undefined {
+function schemaAt(schema: z.core.$ZodType, [key, ...rest]: readonly string[]): z.core.$ZodType | undefined {
   if (key === undefined) return schema
   const { def } = (schema as z.core.$ZodTypes)._zod
   switch (def.type) {

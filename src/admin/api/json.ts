@@ -7,26 +7,15 @@ const CONTENT_TYPE = 'application/json'
 /** A shorter answer is sent whole, with its length; of a longer one, this much is written at once. */
 const WRITE_CHARACTERS = 64 * 1024
 
-export async function jsonInTurns(
-  status: number,
-  value: unknown,
-  turns: Turns,
-): Promise<HttpResponse> {
+export async function jsonInTurns(status: number, value: unknown, turns: Turns): Promise<HttpResponse> {
   const written = writes(value, turns)
   const first = await written.next()
   const second = await written.next()
   if (second.done === true) return { status, contentType: CONTENT_TYPE, body: first.value ?? '' }
-  return {
-    status,
-    contentType: CONTENT_TYPE,
-    body: joined([first.value ?? '', second.value], written),
-  }
+  return { status, contentType: CONTENT_TYPE, body: joined([first.value ?? '', second.value], written) }
 }
 
-async function* joined(
-  begun: readonly string[],
-  rest: AsyncIterable<string>,
-): AsyncGenerator<string, void, undefined> {
+async function* joined(begun: readonly string[], rest: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
   yield* begun
   yield* rest
 }

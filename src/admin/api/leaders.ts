@@ -68,17 +68,11 @@ export async function extentsOf(
   return extents
 }
 
-export function endsOf(
-  here: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ByPartition<number>> {
+export function endsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, LATEST)
 }
 
-export function stableEndsOf(
-  here: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ByPartition<number>> {
+export function stableEndsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, LATEST, 'read_committed')
 }
 
@@ -101,11 +95,7 @@ export function endsAhead(
       isolationLevel: ISOLATION_CODES.read_uncommitted,
       topics: byTopic(led).map(([name, list]) => ({
         name,
-        partitions: list.map(({ partition, lagFrom }) => ({
-          partitionIndex: partition,
-          timestamp: LATEST,
-          lagFrom,
-        })),
+        partitions: list.map(({ partition, lagFrom }) => ({ partitionIndex: partition, timestamp: LATEST, lagFrom })),
       })),
     }))
     return answer.topics.flatMap(({ name, partitions }) =>
@@ -121,10 +111,7 @@ export function endsAhead(
 }
 
 /** Where the logs of their leaders begin on disk. */
-export function localStartsOf(
-  here: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ByPartition<number>> {
+export function localStartsOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return offsetsAt(here, partitions, EARLIEST_LOCAL)
 }
 
@@ -141,33 +128,22 @@ export function offsetsAt(
       isolationLevel: ISOLATION_CODES[isolation],
       topics: byTopic(led).map(([name, list]) => ({
         name,
-        partitions: list.map(({ partition }) => ({
-          partitionIndex: partition,
-          timestamp: timestampMs,
-        })),
+        partitions: list.map(({ partition }) => ({ partitionIndex: partition, timestamp: timestampMs })),
       })),
     }))
     return answer.topics.flatMap(({ name, partitions: found }) =>
       found.flatMap(({ partitionIndex, errorCode, offset }) =>
-        errorCode === 0
-          ? [[keyOf({ topic: name, partition: partitionIndex }), offset] as const]
-          : [],
+        errorCode === 0 ? [[keyOf({ topic: name, partition: partitionIndex }), offset] as const] : [],
       ),
     )
   })
 }
 
 /** What the leader's replica takes on disk. */
-export function bytesOf(
-  here: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ByPartition<number>> {
+export function bytesOf(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<number>> {
   return askLeaders(here, partitions, async (connection, led) => {
     const answer = await connection.request(describeLogDirs, () => ({
-      topics: byTopic(led).map(([topic, list]) => ({
-        topic,
-        partitions: list.map(({ partition }) => partition),
-      })),
+      topics: byTopic(led).map(([topic, list]) => ({ topic, partitions: list.map(({ partition }) => partition) })),
     }))
     return answer.results.flatMap(({ topics }) =>
       topics.flatMap(({ name, partitions: found }) =>
@@ -224,10 +200,7 @@ export function noLeader({ topic, partition }: TopicPartition): ApiError {
 export async function askLeaders<T, Asked extends TopicPartition>(
   here: Here,
   partitions: readonly Asked[],
-  ask: (
-    connection: BrokerConnection,
-    led: readonly Asked[],
-  ) => Promise<readonly (readonly [string, T])[]>,
+  ask: (connection: BrokerConnection, led: readonly Asked[]) => Promise<readonly (readonly [string, T])[]>,
 ): Promise<ByPartition<T>> {
   const found = new Map<string, T>()
   const leaders = await byLeader(here, partitions)

@@ -48,10 +48,7 @@ export async function openApi(
     paths,
     components: {
       schemas: components,
-      securitySchemes: {
-        token: { type: 'http', scheme: 'bearer' },
-        password: { type: 'http', scheme: 'basic' },
-      },
+      securitySchemes: { token: { type: 'http', scheme: 'bearer' }, password: { type: 'http', scheme: 'basic' } },
     },
   }
 }
@@ -60,12 +57,7 @@ function described(name: string, operation: Operation, components: Components): 
   const { summary, details, subject, query, body } = operation
   const names = [...operation.path.matchAll(/\{(\w+)\}/g)].map(([, param]) => param)
   const parameters = [
-    ...names.map((param) => ({
-      name: param,
-      in: 'path',
-      required: true,
-      schema: { type: 'string' },
-    })),
+    ...names.map((param) => ({ name: param, in: 'path', required: true, schema: { type: 'string' } })),
     ...parametersOf(query, components),
   ]
   return {
@@ -98,10 +90,7 @@ function answerOf({ answer, text, summary }: Operation, components: Components):
     return { description: summary, content: { 'application/json': { schema } } }
   }
   if (text === undefined) return { description: 'Done.' }
-  return {
-    description: summary,
-    content: { [text.replace(/;.*$/, '')]: { schema: { type: 'string' } } },
-  }
+  return { description: summary, content: { [text.replace(/;.*$/, '')]: { schema: { type: 'string' } } } }
 }
 
 function parametersOf(query: Operation['query'], components: Components): object[] {
@@ -139,9 +128,7 @@ function moved(schema: JsonSchema, io: 'input' | 'output'): JsonSchema {
     // Answers may get further fields.
     if (key === 'additionalProperties' && value === false && io === 'output') return undefined
     if (typeof value === 'number' && Math.abs(value) === Number.MAX_SAFE_INTEGER) return undefined
-    return key === '$ref' && typeof value === 'string'
-      ? value.replace('#/$defs/', '#/components/schemas/')
-      : value
+    return key === '$ref' && typeof value === 'string' ? value.replace('#/$defs/', '#/components/schemas/') : value
   })
   return JSON.parse(text) as JsonSchema
 }

@@ -72,11 +72,7 @@ export type May = (operation: AclOperation, resource: AclResource, name: string)
 
 /** Who the caller is to this node, and how it changes that. */
 export interface Visit {
-  readonly who: {
-    readonly principal: string | null
-    readonly by: WayIn
-    readonly ways: ('password' | 'token')[]
-  }
+  readonly who: { readonly principal: string | null; readonly by: WayIn; readonly ways: ('password' | 'token')[] }
   /** Fails with ApiError. */
   logIn(as: { readonly user: string; readonly password: string }): Promise<void>
   logOut(): void
@@ -107,9 +103,7 @@ export interface OperationInput<O extends Operation> {
 }
 
 /** The query as a caller writes it; on its way all of it is text. */
-export type QueryOf<O extends Operation> = O extends {
-  query: infer Schema extends z.ZodMiniType
-}
+export type QueryOf<O extends Operation> = O extends { query: infer Schema extends z.ZodMiniType }
   ? { readonly [K in keyof z.input<Schema>]?: string | number | boolean | undefined }
   : unknown
 

@@ -11,11 +11,7 @@ export interface PathParams {
 }
 
 /** `pattern`: the segments of an operation's path, which `segments` match. Throws ApiError `BAD_REQUEST`. */
-export function pathParams(
-  pattern: readonly string[],
-  segments: readonly string[],
-  query: string,
-): PathParams {
+export function pathParams(pattern: readonly string[], segments: readonly string[], query: string): PathParams {
   const rest = new URLSearchParams(query)
   const params: Record<string, string> = {}
   for (const [i, part] of pattern.entries()) {
@@ -34,9 +30,6 @@ function decoded(segment: string): string {
   try {
     return decodeURIComponent(segment)
   } catch {
-    throw new ApiError(
-      'BAD_REQUEST',
-      'the path is malformed: a % must be followed by two hex digits',
-    )
+    throw new ApiError('BAD_REQUEST', 'the path is malformed: a % must be followed by two hex digits')
   }
 }

@@ -150,10 +150,7 @@ export class QuotaMeter {
     return new ApiError(
       'THROTTLING_QUOTA_EXCEEDED',
       `the quota ${usage.name}=${usage.limit} is exceeded; retry in ${seconds} s`,
-      {
-        more: { quota: usage.name, throttleTimeMs: waitMs },
-        headers: { 'retry-after': String(seconds) },
-      },
+      { more: { quota: usage.name, throttleTimeMs: waitMs }, headers: { 'retry-after': String(seconds) } },
     )
   }
 

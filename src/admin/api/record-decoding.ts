@@ -6,12 +6,7 @@ import type { Clock } from '../../env/env.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { RegistryError } from '../../registry/errors.ts'
 import type { RegisteredSchema } from '../../registry/resolve.ts'
-import {
-  type DecodedPart,
-  type DecodedParts,
-  RecordDecoder,
-  schemaIdText,
-} from '../../schemas/records/decoder.ts'
+import { type DecodedPart, type DecodedParts, RecordDecoder, schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { Asker } from '../../security/authorizer.ts'
@@ -55,8 +50,7 @@ export class BrowserDecoding {
       codecs: registry,
       clock: this.#clock,
       parts: RECORD_PARTS.filter((part) => useRegistry && formats[part] === undefined),
-      resolve: (schemaId, subject) =>
-        this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, asker)),
+      resolve: (schemaId, subject) => this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, asker)),
     })
   }
 
@@ -90,8 +84,7 @@ export class BrowserDecoding {
       return part
     }
     return records.map((record, i) => {
-      const { key, value }: DecodedParts<RegisteredSchema> =
-        results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
+      const { key, value }: DecodedParts<RegisteredSchema> = results[i] ?? this.#decoder.failed(record, OVER_LIMIT)
       const primitives = primitivesOf(record, this.#formats)
       return {
         ...(primitives.key && { keyDecoded: primitiveJson(primitives.key) }),
@@ -122,10 +115,7 @@ export class BrowserDecoding {
   }
 }
 
-function primitiveJson({
-  text: _,
-  ...part
-}: PrimitivePart): NonNullable<RecordJson['valueDecoded']> {
+function primitiveJson({ text: _, ...part }: PrimitivePart): NonNullable<RecordJson['valueDecoded']> {
   return part
 }
 

@@ -36,11 +36,7 @@ const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
 export async function encodedRecord(
   here: Here,
   asker: Asker | undefined,
-  {
-    topic,
-    body,
-    headers,
-  }: { readonly topic: string; readonly body: Body; readonly headers: readonly RecordHeader[] },
+  { topic, body, headers }: { readonly topic: string; readonly body: Body; readonly headers: readonly RecordHeader[] },
 ): Promise<EncodedRecord> {
   const record: EncodedRecord = { key: null, value: null, headers, warnings: [] }
   for (const part of RECORD_PARTS) {
@@ -54,23 +50,14 @@ export async function encodedRecord(
     if (text === null || text === undefined) continue
     record[part] = bytesFrom(text, { base64: body.base64, field: part })
     if (subject !== undefined) {
-      record[part] = await withSchema(here, asker, {
-        part,
-        subject,
-        text,
-        message: body[`${part}Message`],
-      })
+      record[part] = await withSchema(here, asker, { part, subject, text, message: body[`${part}Message`] })
       // Deserializers would prefer such a header to the new id.
       record.headers = record.headers.filter(({ key }) => !isSchemaIdHeader(key, part))
     } else if (format !== undefined && format !== 'string') {
       const bytes = encodePrimitive(text, format)
       if (typeof bytes === 'string') throw bad(`the ${part} ${bytes}`)
       record[part] = bytes
-    } else if (
-      format === undefined &&
-      !isFramed(record, part) &&
-      (await hasSubject(here, asker, `${topic}-${part}`))
-    ) {
+    } else if (format === undefined && !isFramed(record, part) && (await hasSubject(here, asker, `${topic}-${part}`))) {
       record.warnings.push(
         `the ${part} was written without a schema, although the subject ${topic}-${part} exists, so its consumers may fail on it; ` +
           `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
@@ -121,8 +108,7 @@ async function latestSchema(
     return { ...schema, id, version }
   } catch (error) {
     if (!(error instanceof RegistryError)) throw error
-    const code =
-      error.status === 403 ? 'FORBIDDEN' : error.status >= 500 ? 'NOT_READY' : 'BAD_REQUEST'
+    const code = error.status === 403 ? 'FORBIDDEN' : error.status >= 500 ? 'NOT_READY' : 'BAD_REQUEST'
     throw new ApiError(code, `cannot encode with ${subject}: ${error.message}`)
   }
 }
@@ -134,16 +120,9 @@ async function hasSubject(here: Here, asker: Asker | undefined, subject: string)
   // Without its topic the registry is empty, and need not be loaded.
   if (admin.partitionCount(SCHEMAS_TOPIC) === 0) return false
   const list = async (): Promise<readonly string[]> => {
-    const request = {
-      prefix: subject,
-      deleted: 'without',
-      latestOnly: false,
-      offset: 0,
-      limit: 1,
-    } as const
+    const request = { prefix: subject, deleted: 'without', latestOnly: false, offset: 0, limit: 1 } as const
     try {
-      return (await (await registry.load()).registry.run({ kind: 'subjects', ...request }, asker))
-        .items
+      return (await (await registry.load()).registry.run({ kind: 'subjects', ...request }, asker)).items
     } catch (error) {
       if (error instanceof RegistryError) return []
       throw error

@@ -15,16 +15,9 @@ test('key and value must be those of one header', () => {
     { key: Buffer.from('a'), value: bytes('2') },
     { key: Buffer.from('b'), value: null },
   ]
-  const passes = (query: FilterQuery): boolean =>
-    new RecordFilter(query).matches({ key: null, value: null, headers })
-  assert.ok(
-    passes({ headerKey: 'a', headerValue: '2' }) &&
-      passes({ headerKey: 'b' }) &&
-      passes({ headerValue: '1' }),
-  )
-  assert.ok(
-    !passes({ headerKey: 'b', headerValue: '1' }) && !passes({ headerKey: 'b', headerValue: '' }),
-  )
+  const passes = (query: FilterQuery): boolean => new RecordFilter(query).matches({ key: null, value: null, headers })
+  assert.ok(passes({ headerKey: 'a', headerValue: '2' }) && passes({ headerKey: 'b' }) && passes({ headerValue: '1' }))
+  assert.ok(!passes({ headerKey: 'b', headerValue: '1' }) && !passes({ headerKey: 'b', headerValue: '' }))
   assert.ok(!passes({ headerKey: 'A' }) && !passes({ headerKey: 'a', key: 'k' }))
 })
 
@@ -33,42 +26,29 @@ test('numbers are compared by their digits', () => {
   assert.ok(hasField(value, 'id', '1234567890123456789'))
   assert.ok(!hasField(value, 'id', '1234567890123456788'))
   assert.ok(hasField(value, 'price', '1.5') && hasField(value, 'price', '15e-1'))
-  assert.ok(
-    hasField(value, 'zero', '0') && !hasField(value, 'zero', '') && !hasField(value, 'zero', '0x0'),
-  )
+  assert.ok(hasField(value, 'zero', '0') && !hasField(value, 'zero', '') && !hasField(value, 'zero', '0x0'))
 })
 
 test('paths lead into objects and arrays, and to nothing inherited', () => {
   const value = '{"a":[{"b.c":"x"},null,true],"$id":"7"}'
   assert.ok(hasField(value, '$.a[0]["b.c"]', 'x') && hasField(value, '$id', '7'))
-  assert.ok(
-    hasField(value, 'a.1', 'null') && hasField(value, 'a[2]', 'true') && hasField(value, 'a'),
-  )
+  assert.ok(hasField(value, 'a.1', 'null') && hasField(value, 'a[2]', 'true') && hasField(value, 'a'))
   for (const path of ['a.length', 'constructor', '__proto__', 'a[3]', '$id.0']) {
     assert.ok(!hasField(value, path), path)
   }
   for (const other of [null, '', '{"a":', 'a']) assert.ok(!hasField(other, 'a'))
-  for (const path of ['a.', 'a..b', 'a[x]', 'a[0'])
-    assert.throws(() => hasField(value, path), /not a valid path/)
+  for (const path of ['a.', 'a..b', 'a[x]', 'a[0']) assert.throws(() => hasField(value, path), /not a valid path/)
   assert.throws(() => new RecordFilter({ jsonValue: '1' }), /needs jsonPath/)
 })
 
 test('conditions compare numbers exactly, however they are spelled', () => {
-  const value =
-    '{"total":900,"id":9007199254740993,"cell":"12.50","name":"M\\u00fcller","low":-0.5}'
+  const value = '{"total":900,"id":9007199254740993,"cell":"12.50","name":"M\\u00fcller","low":-0.5}'
   const holding = (
     'total>890;total >= 900;total<1e3;total==900;total = 900;total!=9;total<>9;id>9007199254740992;' +
     `cell>9;cell<=12.5;low<-.4;name=Müller;name="Müller";name='Müller'`
   ).split(';')
   for (const condition of holding) assert.ok(hasField(value, condition), condition)
-  for (const condition of [
-    'total>900',
-    'total!=900.0',
-    'id<=9007199254740992',
-    'name>1',
-    'absent!=1',
-    'low>0',
-  ])
+  for (const condition of ['total>900', 'total!=900.0', 'id<=9007199254740992', 'name>1', 'absent!=1', 'low>0'])
     assert.ok(!hasField(value, condition), condition)
   assert.ok(hasField(value, 'total', '> 890') && hasField(value, 'total>', '890'))
   assert.ok(hasField('{"a":">5"}', 'a', '">5"') && hasField('{"a=b":1}', '["a=b"]=1'))
@@ -107,14 +87,7 @@ test('text is found however JSON spells it', () => {
 test('records that could not be tested are counted by reason', () => {
   const report = (query: FilterQuery) => {
     const filter = new RecordFilter(query)
-    for (const value of [
-      '{"o":{"total":1}}',
-      '{"o":{"total":[]}}',
-      null,
-      'text',
-      '\0\0\0\0\x01a',
-      '\x02',
-    ])
+    for (const value of ['{"o":{"total":1}}', '{"o":{"total":[]}}', null, 'text', '\0\0\0\0\x01a', '\x02'])
       filter.matches({ key: bytes('\0\x01'), value: bytes(value), headers: [] })
     return filter.report()
   }
@@ -122,10 +95,7 @@ test('records that could not be tested are counted by reason', () => {
   assert.deepEqual(report({ jsonPath: 'o.total>5' }), {
     field: { tested: 1, notComparable: 1, noField: 1, ...others, example: 'an array' },
   })
-  assert.partialDeepStrictEqual(report({ jsonPath: 'Total=1' }).field, {
-    noField: 3,
-    similarPath: 'o.total',
-  })
+  assert.partialDeepStrictEqual(report({ jsonPath: 'Total=1' }).field, { noField: 3, similarPath: 'o.total' })
   assert.equal(report({ key: '1' }).untested?.binaryKeys, 6)
   assert.partialDeepStrictEqual(report({ contains: 'z' }).untested, { encoded: 1, binaryValues: 1 })
 })

@@ -44,10 +44,7 @@ export class RecordFilter {
     }
     if (contains !== undefined) this.#filters.push(this.#byText(contains))
     if (jsonPath === undefined) return
-    const field = new FieldFilter(
-      conditionOfInputs(jsonPath, jsonValue, 'jsonPath'),
-      jsonIn ?? 'value',
-    )
+    const field = new FieldFilter(conditionOfInputs(jsonPath, jsonValue, 'jsonPath'), jsonIn ?? 'value')
     this.#filters.push((record) => field.matches(record))
     this.#field = field
   }
@@ -69,8 +66,7 @@ export class RecordFilter {
   #byKey(text: string): Filter {
     const [isKey, isQuotedKey] = [equalTo(text), equalTo(JSON.stringify(text))]
     return (record) => {
-      if (isKey(record.key) || (record.isKeyDecoded === true && isQuotedKey(record.key)))
-        return true
+      if (isKey(record.key) || (record.isKeyDecoded === true && isQuotedKey(record.key))) return true
       if (isBinary(record.key)) this.#untested.binaryKeys++
       return false
     }
@@ -80,8 +76,7 @@ export class RecordFilter {
     const [isKey, isValue] = [equalTo(key), equalTo(value)]
     return ({ headers }) => {
       if (headers.some((one) => isKey(one.key) && isValue(one.value))) return true
-      if (headers.some((one) => isKey(one.key) && isBinary(one.value)))
-        this.#untested.binaryHeaders++
+      if (headers.some((one) => isKey(one.key) && isBinary(one.value))) this.#untested.binaryHeaders++
       return false
     }
   }
@@ -90,16 +85,14 @@ export class RecordFilter {
     const holds = containing(text)
     return (record) => {
       if (holds(record.value) || holds(record.key)) return true
-      if (isBinary(record.value))
-        this.#untested[isFramed(record, 'value') ? 'encoded' : 'binaryValues']++
+      if (isBinary(record.value)) this.#untested[isFramed(record, 'value') ? 'encoded' : 'binaryValues']++
       else if (isBinary(record.key)) this.#untested.binaryKeys++
       return false
     }
   }
 }
 
-const isBinary = (bytes: Uint8Array | null): boolean =>
-  bytes !== null && plainTextOf(bytes) === undefined
+const isBinary = (bytes: Uint8Array | null): boolean => bytes !== null && plainTextOf(bytes) === undefined
 
 /** Without a text, everything is equal to it. */
 function equalTo(text: string | undefined): (bytes: Uint8Array | null) => boolean {
@@ -129,9 +122,7 @@ function containing(text: string): (bytes: Uint8Array | null) => boolean {
     const json = buffer.toString()
     if (!json.includes('"')) return false
     const unescaped = json.replace(JSON_ESCAPE, (_, code: string | undefined, letter: string) =>
-      code === undefined
-        ? (ESCAPED[letter] ?? letter)
-        : String.fromCharCode(Number.parseInt(code, 16)),
+      code === undefined ? (ESCAPED[letter] ?? letter) : String.fromCharCode(Number.parseInt(code, 16)),
     )
     return texts.some((one) => unescaped.includes(one))
   }

@@ -17,10 +17,7 @@ export function recordJson(record: Found): RecordJson {
     ...(record.exactTimestamp !== undefined && { exactTimestamp: String(record.exactTimestamp) }),
     key: bytesJson(key),
     value: bytesJson(value),
-    headers: headers.map((header) => ({
-      ...headerKeyJson(header.key),
-      value: bytesJson(header.value),
-    })),
+    headers: headers.map((header) => ({ ...headerKeyJson(header.key), value: bytesJson(header.value) })),
     compression,
     keyBytes: key?.length ?? 0,
     valueBytes: value?.length ?? 0,

@@ -10,12 +10,7 @@ const range = { partition: 0, from: 0, to: 6, logStart: 0 }
 function older(returned: readonly number[], matched: number, scannedTo: number): unknown {
   const rest = { timestampMs: 0, key: null, value: null, headers: [], compression: 'none' } as const
   const records = returned.map((offset) => ({ partition: 0, offset: asOffset(offset), ...rest }))
-  const result = {
-    records,
-    next: new Map([[0, scannedTo]]),
-    done: scannedTo === 6,
-    scanned: matched,
-  }
+  const result = { records, next: new Map([[0, scannedTo]]), done: scannedTo === 6, scanned: matched }
   return olderOffsets([range], result, matched).get(0)
 }
 

@@ -21,11 +21,7 @@ export function parseOffsets(text: string): Offsets {
  * After a scan for the newest records: for each partition, the offset below which records may exist that were not returned. Partitions
  * without such records are left out. `matched`: how many records passed the filter, including those that did not fit the response.
  */
-export function olderOffsets(
-  ranges: readonly ReadRange[],
-  { records, next }: ScanResult,
-  matched: number,
-): Offsets {
+export function olderOffsets(ranges: readonly ReadRange[], { records, next }: ScanResult, matched: number): Offsets {
   const oldestReturned = new Map(records.toReversed().map((one) => [one.partition, one.offset]))
   const older = new Map<number, number>()
   for (const { partition, from, to, logStart } of ranges) {

@@ -12,12 +12,7 @@ import { codecIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
 import type { LogRecord } from '../../records/read.ts'
 import type { Here } from './here.ts'
-import {
-  ANSWER_BYTES_MAX,
-  BATCH_PARTS_MAX,
-  SCAN_BYTES_MAX,
-  SCAN_MS_MAX,
-} from './operations/records.ts'
+import { ANSWER_BYTES_MAX, BATCH_PARTS_MAX, SCAN_BYTES_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { FilteredRecord } from './record-filter.ts'
 
 export interface Found extends LogRecord {
@@ -35,9 +30,7 @@ export interface ScanRequest {
   /** The last ones that are found rather than the first. */
   readonly newest: boolean
   /** Gives what `matches` sees in place of the first records, at least one. Undefined: it sees the records themselves. */
-  readonly decode?:
-    | ((records: readonly LogRecord[], untilMs: number) => Promise<readonly ScannedRecord[]>)
-    | undefined
+  readonly decode?: ((records: readonly LogRecord[], untilMs: number) => Promise<readonly ScannedRecord[]>) | undefined
   readonly matches: (record: ScannedRecord) => boolean
   /** Told the size of each piece that was fetched. False: the caller's quota is used up, so the scan ends with that piece. */
   readonly onRead: (bytes: number) => boolean
@@ -136,14 +129,9 @@ class Scan {
     return {
       records: this.#records,
       next: new Map(
-        this.#partitions.map(({ partition, found, position }) => [
-          partition,
-          found[0]?.offset ?? position,
-        ]),
+        this.#partitions.map(({ partition, found, position }) => [partition, found[0]?.offset ?? position]),
       ),
-      done: this.#partitions.every(
-        ({ found, position, to }) => found.length === 0 && position >= to,
-      ),
+      done: this.#partitions.every(({ found, position, to }) => found.length === 0 && position >= to),
       scanned: this.#scanned,
     }
   }
@@ -183,9 +171,7 @@ class Scan {
 
   /** Sorting keeps the order of those of one partition. */
   #keepNewest(): void {
-    this.#newest = this.#newest
-      .toSorted((a, b) => a.latestMs - b.latestMs)
-      .slice(-this.#request.limit)
+    this.#newest = this.#newest.toSorted((a, b) => a.latestMs - b.latestMs).slice(-this.#request.limit)
   }
 
   /** From their leaders at once; where none can tell, a little later again. Whoever got nothing is asked for after all others. */
@@ -202,9 +188,7 @@ class Scan {
       const [view] = admin.eachPartition(topic, partition)
       return view?.leader ?? -1
     })
-    const results = await Promise.all(
-      [...byLeader].map(([leader, led]) => this.#fetchFrom(leader, led)),
-    )
+    const results = await Promise.all([...byLeader].map(([leader, led]) => this.#fetchFrom(leader, led)))
     for (const one of asked) this.#sort(one)
     if (results.includes(true)) return
     const { timers } = kafka.cluster.env

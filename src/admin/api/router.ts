@@ -59,9 +59,7 @@ function refusalOf(error: unknown): ApiError | undefined {
 /** Who is somebody else may be allowed more. */
 function hint({ status }: ApiError, { visit }: Caller): string {
   const { by, ways } = visit.who
-  return status === 403 && by === 'nothing' && ways.length > 0
-    ? '; authenticate as a user who is authorized'
-    : ''
+  return status === 403 && by === 'nothing' && ways.length > 0 ? '; authenticate as a user who is authorized' : ''
 }
 
 function routesOf(): readonly Route[] {
@@ -77,20 +75,13 @@ function routesOf(): readonly Route[] {
 async function answer(
   request: HttpRequest,
   here: Here,
-  parts: {
-    readonly routes: readonly Route[]
-    readonly caller: Caller
-    readonly log: Logger
-  },
+  parts: { readonly routes: readonly Route[]; readonly caller: Caller; readonly log: Logger },
 ): Promise<HttpResponse> {
   const { routes, caller, log } = parts
   const segments = request.path.slice(API_PATH.length).split('/')
   const route = routes.find((one) => matches(one.segments, segments))
   if (route === undefined) {
-    throw new ApiError(
-      'NOT_FOUND',
-      `there is no ${request.path}; ${API_PATH}/openapi.json lists all routes`,
-    )
+    throw new ApiError('NOT_FOUND', `there is no ${request.path}; ${API_PATH}/openapi.json lists all routes`)
   }
   const method = request.method === 'HEAD' ? 'GET' : request.method
   const served = route.byMethod.get(method as Method)
@@ -114,8 +105,7 @@ async function answer(
     value = await handle(input as never, here, asked.may, caller.visit, meter, caller.asker)
   } catch (error) {
     const refusal = refusalOf(error)
-    const isRejected =
-      refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')
+    const isRejected = refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')
     if (isRejected) meter.refund()
     if (refusal?.status === 403) asked.logDenial()
     else audit(isRejected ? 'failed' : 'unknown')
@@ -134,13 +124,8 @@ async function answer(
 }
 
 function methodNotAllowed({ byMethod }: Route): HttpResponse {
-  const allow = [...byMethod.keys()]
-    .flatMap((one) => (one === 'GET' ? ['GET', 'HEAD'] : [one]))
-    .join(', ')
-  return {
-    ...errorAnswer(405, 'METHOD_NOT_ALLOWED', `this path allows only ${allow}`),
-    headers: { allow },
-  }
+  const allow = [...byMethod.keys()].flatMap((one) => (one === 'GET' ? ['GET', 'HEAD'] : [one])).join(', ')
+  return { ...errorAnswer(405, 'METHOD_NOT_ALLOWED', `this path allows only ${allow}`), headers: { allow } }
 }
 
 function matches(pattern: readonly string[], segments: readonly string[]): boolean {

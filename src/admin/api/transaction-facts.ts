@@ -3,10 +3,7 @@
 import { throwIfError } from '../../client/client-error.ts'
 import { isComplete, whileLeading } from '../../client/group-list.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import {
-  describeTransactionsAt,
-  type TransactionDescription,
-} from '../../client/transactions/admin-transactions.ts'
+import { describeTransactionsAt, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
 import { TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
 import { Turns } from '../../env/turns.ts'
 import { describeProducers } from '../../protocol/messages/describe-producers.ts'
@@ -91,10 +88,7 @@ export interface StableEnd extends TopicPartition {
 }
 
 /** By `keyOf`, without the partitions whose leader did not respond. */
-export async function stableEnds(
-  here: Here,
-  partitions: readonly TopicPartition[],
-): Promise<ByPartition<StableEnd>> {
+export async function stableEnds(here: Here, partitions: readonly TopicPartition[]): Promise<ByPartition<StableEnd>> {
   // In this order, records that arrive in between cannot make a partition look held back.
   const ends = await endsOf(here, partitions)
   const stable = await stableEndsOf(here, partitions)
@@ -121,17 +115,11 @@ export function mostHeldBack(ends: Iterable<StableEnd>): StableEnd[] {
 }
 
 /** The id of the producer whose transaction holds back each partition; null where it has ended meanwhile. */
-export function transactionHoldersOf(
-  here: Here,
-  held: readonly StableEnd[],
-): Promise<ByPartition<number | null>> {
+export function transactionHoldersOf(here: Here, held: readonly StableEnd[]): Promise<ByPartition<number | null>> {
   const stableAt = new Map(held.map((one) => [keyOf(one), one.lastStableOffset]))
   return askLeaders(here, held, async (connection, led) => {
     const { topics } = await connection.request(describeProducers, () => ({
-      topics: byTopic(led).map(([name, list]) => ({
-        name,
-        partitionIndexes: list.map(({ partition }) => partition),
-      })),
+      topics: byTopic(led).map(([name, list]) => ({ name, partitionIndexes: list.map(({ partition }) => partition) })),
     }))
     return topics.flatMap(({ name: topic, partitions }) =>
       partitions

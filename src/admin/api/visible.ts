@@ -13,26 +13,14 @@ const { cluster, group, topic, transactionalId } = AclResource
 /** Only an ACL for all resources of a type matches this name. */
 const ANY_NAME = '*'
 /** Fields of node events that name no topic. */
-const NODE_FIELDS: ReadonlySet<string> = new Set([
-  'node',
-  'cluster',
-  'reason',
-  'address',
-  'lane',
-  'listener',
-  'days',
-])
+const NODE_FIELDS: ReadonlySet<string> = new Set(['node', 'cluster', 'reason', 'address', 'lane', 'listener', 'days'])
 
 export const mayDescribeTopic = (may: May, name: string): boolean => may(describe, topic, name)
 export const mayDescribeGroup = (may: May, id: string): boolean => may(describe, group, id)
-export const mayDescribeTransaction = (may: May, id: string): boolean =>
-  may(describe, transactionalId, id)
+export const mayDescribeTransaction = (may: May, id: string): boolean => may(describe, transactionalId, id)
 
 /** Decides by the ACLs of this moment, so a stream makes a new one each time. */
-export function eventFilter(
-  may: May,
-  admin: Pick<ClusterAdmin, 'topics'>,
-): (event: Event) => boolean {
+export function eventFilter(may: May, admin: Pick<ClusterAdmin, 'topics'>): (event: Event) => boolean {
   let seesAll: boolean | undefined
   return ({ kind, fields }) => {
     const { topic: name, group: id, action, principals } = fields
@@ -46,9 +34,7 @@ export function eventFilter(
     const isAudit = action !== undefined || principals !== undefined
     if (isAudit && !may(alter, cluster, CLUSTER_NAME)) return false
     if (kind === 'config') {
-      return typeof name === 'string'
-        ? may(describeConfigs, topic, name)
-        : may(describeConfigs, cluster, CLUSTER_NAME)
+      return typeof name === 'string' ? may(describeConfigs, topic, name) : may(describeConfigs, cluster, CLUSTER_NAME)
     }
     if (kind === 'topic' && typeof name === 'string') return true
     if (kind === 'node' && Object.keys(fields).every((one) => NODE_FIELDS.has(one))) return true

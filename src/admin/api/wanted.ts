@@ -61,15 +61,12 @@ function choice(options: readonly string[]): string {
 }
 
 function rangeOf({ minimum, maximum }: JsonSchema): string {
-  const bounded = (limit: number | undefined): boolean =>
-    limit !== undefined && Math.abs(limit) < 2 ** 31 - 1
+  const bounded = (limit: number | undefined): boolean => limit !== undefined && Math.abs(limit) < 2 ** 31 - 1
   if (bounded(minimum) && bounded(maximum)) return ` from ${minimum} to ${maximum}`
   return bounded(minimum) ? ` of at least ${minimum}` : ''
 }
 
 function textOf({ minLength = 0, maxLength }: JsonSchema): string {
   if (maxLength === undefined) return 'text'
-  return minLength > 0
-    ? `text of 1 to ${maxLength} characters`
-    : `text of at most ${maxLength} characters`
+  return minLength > 0 ? `text of 1 to ${maxLength} characters` : `text of at most ${maxLength} characters`
 }

@@ -19,9 +19,7 @@ const REFUSAL_MS = 100
 
 function credentialsFor(password: string): UserImage {
   const salted = saltedForAll(password, (bytes) => env.random.bytes(bytes))
-  return new Map(
-    salted.map((one) => [one.mechanism, credentialOf(one.mechanism, one.saltedPassword, one)]),
-  )
+  return new Map(salted.map((one) => [one.mechanism, credentialOf(one.mechanism, one.saltedPassword, one)]))
 }
 
 const users = new Map<string, UserImage>([['alice', credentialsFor('a:b')]])
@@ -35,8 +33,7 @@ const request = (headers: HttpRequest['headers'] = {}, more = {}): HttpRequest =
   ...{ method: 'GET', path: '/', query: '', body: '', remoteHost: '10.0.0.1', headers },
   ...more,
 })
-const basic = (text: string) =>
-  request({ authorization: `Basic ${Buffer.from(text).toString('base64')}` })
+const basic = (text: string) => request({ authorization: `Basic ${Buffer.from(text).toString('base64')}` })
 const bearer = (token: string) => request({ authorization: `bearer  ${token}` })
 
 type Options = Parameters<typeof callersWith>[0]
@@ -74,10 +71,7 @@ test('a user is known by the password; whatever is wrong is refused alike, and l
 })
 
 test('a cluster without users does not mind the passwords of a proxy', async () => {
-  const callers = inSimulation({
-    accounts: () => ({ ...accounts, users: () => new Map() }),
-    letsIn: () => true,
-  })
+  const callers = inSimulation({ accounts: () => ({ ...accounts, users: () => new Map() }), letsIn: () => true })
   assert.equal(await who(callers, basic('of:proxy')), 'User:ANONYMOUS by nothing')
   assert.deepEqual(callers.ways, [])
 })
@@ -92,8 +86,7 @@ test('before the node knows its users, the token gets one in', async () => {
 })
 
 test('a certificate says who one is, unless no rule fits its name', async () => {
-  const principalOf = ([first]: Uint8Array) =>
-    first === 1 ? { type: 'User', name: 'CN=orders' } : undefined
+  const principalOf = ([first]: Uint8Array) => (first === 1 ? { type: 'User', name: 'CN=orders' } : undefined)
   const callers = inSimulation({ principalOf })
   const showing = (byte: number) => request({}, { certificate: Uint8Array.of(byte) })
   assert.equal(await who(callers, showing(1)), 'User:CN=orders by certificate')

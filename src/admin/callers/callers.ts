@@ -10,14 +10,7 @@ import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import { ANONYMOUS, type Principal, TOKEN_BEARER } from '../../security/principal.ts'
 import { ApiError } from '../errors.ts'
 import { areSame, Sessions } from './sessions.ts'
-import {
-  bearerIn,
-  cookieIn,
-  HTTP_LISTENER,
-  passwordIn,
-  type PasswordShown,
-  viaOf,
-} from './shown.ts'
+import { bearerIn, cookieIn, HTTP_LISTENER, passwordIn, type PasswordShown, viaOf } from './shown.ts'
 import { SESSION_HOURS_MAX, type WayIn } from './ways.ts'
 
 /** The users of the cluster, as the node knows them. */
@@ -155,8 +148,7 @@ export class Callers {
     const { env } = this.#options
     const accounts = this.#accounts()
     const begunMs = env.clock.monotonicMs()
-    const verdict =
-      shown === null ? 'wrong' : await accounts.passwords.check(shown, request.remoteHost)
+    const verdict = shown === null ? 'wrong' : await accounts.passwords.check(shown, request.remoteHost)
     const credentials = shown === null ? undefined : this.#credentialsOf(shown.user)
     // Unless it has been deleted since.
     if (typeof verdict !== 'string' && shown !== null && credentials !== undefined) {

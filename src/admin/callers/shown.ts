@@ -23,9 +23,7 @@ export function bearerIn({ headers }: Pick<HttpRequest, 'headers'>): string | un
 }
 
 /** Of `Authorization: Basic …`. Undefined: there is none. Null: it can't be read. */
-export function passwordIn({
-  headers,
-}: Pick<HttpRequest, 'headers'>): PasswordShown | null | undefined {
+export function passwordIn({ headers }: Pick<HttpRequest, 'headers'>): PasswordShown | null | undefined {
   const header = headers['authorization'] ?? ''
   if (!/^Basic( |$)/i.test(header)) return undefined
   const text = Buffer.from(header.slice('Basic '.length), 'base64').toString('utf8')
@@ -34,10 +32,7 @@ export function passwordIn({
 }
 
 /** Undefined where it was not sent. */
-export function cookieIn(
-  { headers }: Pick<HttpRequest, 'headers'>,
-  name: string,
-): string | undefined {
+export function cookieIn({ headers }: Pick<HttpRequest, 'headers'>, name: string): string | undefined {
   const pairs = (headers['cookie'] ?? '').split(';').map((pair) => pair.trim())
   return pairs.find((pair) => pair.startsWith(`${name}=`))?.slice(name.length + 1)
 }

@@ -19,11 +19,7 @@ export class CallerVisit implements Visit {
 
   get who(): Visit['who'] {
     const { principal, by } = this.#caller
-    return {
-      principal: principal === undefined ? null : principalText(principal),
-      by,
-      ways: [...this.#callers.ways],
-    }
+    return { principal: principal === undefined ? null : principalText(principal), by, ways: [...this.#callers.ways] }
   }
 
   get holds(): boolean {

@@ -11,11 +11,7 @@ import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
 import type { Share } from '../../share/share.ts'
 import { declareLinkedTopicMetrics, LinkedTopics } from '../linked-topics.ts'
 import { EndOffsets } from './end-offsets.ts'
-import {
-  type ReaderPosition,
-  SkippedOffsets,
-  type SkippedOffsetsOptions,
-} from './skipped-offsets.ts'
+import { type ReaderPosition, SkippedOffsets, type SkippedOffsetsOptions } from './skipped-offsets.ts'
 import { declareUncommittedPartitions } from './uncommitted-partitions.ts'
 
 export interface ClusterParts {
@@ -39,11 +35,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
   )
   metrics.readEach(
     'gauge',
-    {
-      name: 'chronik_peer_up',
-      help: 'Whether this node can reach the peer: 1 or 0',
-      labels: ['node'],
-    },
+    { name: 'chronik_peer_up', help: 'Whether this node can reach the peer: 1 or 0', labels: ['node'] },
     function* () {
       for (const { nodeId: peer } of controller.image.brokers.values()) {
         if (peer !== nodeId) yield { labels: [String(peer)], value: host.isUp(peer) ? 1 : 0 }
@@ -69,16 +61,8 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
     new LinkedTopics(controller, parts.clock),
     () => controller.controllerId === nodeId,
   )
-  const ends = new EndOffsets({
-    ...parts,
-    calls: cluster.calls,
-    topics: () => topicsRead(groups, share),
-  })
-  const skipped = new SkippedOffsets({
-    ...parts,
-    calls: cluster.calls,
-    positions: () => positionsOf(groups, share),
-  })
+  const ends = new EndOffsets({ ...parts, calls: cluster.calls, topics: () => topicsRead(groups, share) })
+  const skipped = new SkippedOffsets({ ...parts, calls: cluster.calls, positions: () => positionsOf(groups, share) })
   metrics.beforeReading(() => ends.refresh())
   metrics.beforeReading(() => skipped.refresh())
   declareGroupMetrics(metrics, groups, (topic, partition, offset) => {
@@ -94,10 +78,7 @@ export function declareClusterMetrics(metrics: Metrics, parts: ClusterParts): vo
 }
 
 /** The broker does not know a consumer group's isolation level, and assumes `read_committed`. */
-function* positionsOf(
-  groups: GroupCoordinator,
-  share: ClusterParts['share'],
-): Iterable<ReaderPosition | Pause> {
+function* positionsOf(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<ReaderPosition | Pause> {
   for (const { committed } of groups.coordinated()) {
     for (const { topic, partition, entry } of committed) {
       yield { topic, partition, offset: entry.offset, readCommitted: true }
@@ -111,10 +92,7 @@ function* positionsOf(
 const OFFSETS_PER_TURN = 2_000
 
 /** Those that groups have committed offsets or share state of. */
-function* topicsRead(
-  groups: GroupCoordinator,
-  share: ClusterParts['share'],
-): Iterable<string | Pause> {
+function* topicsRead(groups: GroupCoordinator, share: ClusterParts['share']): Iterable<string | Pause> {
   const topics = share.coordinatedTopics()
   let seen = 0
   for (const { committed } of groups.coordinated()) {

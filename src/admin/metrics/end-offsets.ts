@@ -91,18 +91,10 @@ export class EndOffsets {
     return byLeader
   }
 
-  async #askNode(
-    leader: NodeId,
-    ids: readonly LogId[],
-  ): Promise<readonly (number | null)[] | undefined> {
+  async #askNode(leader: NodeId, ids: readonly LogId[]): Promise<readonly (number | null)[] | undefined> {
     const { calls } = this.#options
     try {
-      const answer = await calls.call(
-        leader,
-        CallMethod.HIGH_WATERMARKS,
-        encode(ids),
-        ANSWER_MS_MAX,
-      )
+      const answer = await calls.call(leader, CallMethod.HIGH_WATERMARKS, encode(ids), ANSWER_MS_MAX)
       return JSON.parse(new TextDecoder().decode(answer)) as readonly (number | null)[]
     } catch (error) {
       if (error instanceof CallError) return undefined

@@ -11,22 +11,13 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
   metrics.beforeReading(() => descriptors.refresh())
   const gauge = (name: string, help: string, value: () => number | undefined): void =>
     metrics.read('gauge', { name, help }, value)
-  gauge(
-    'process_start_time_seconds',
-    'Start time of the node, in seconds since the Unix epoch',
-    () => startSeconds,
-  )
-  gauge('process_resident_memory_bytes', 'Resident memory (RSS) of the process', () =>
-    host.memoryBytes(),
-  )
+  gauge('process_start_time_seconds', 'Start time of the node, in seconds since the Unix epoch', () => startSeconds)
+  gauge('process_resident_memory_bytes', 'Resident memory (RSS) of the process', () => host.memoryBytes())
   gauge('process_open_fds', 'Open file descriptors', () => descriptors.value?.open)
   gauge('process_max_fds', 'Maximum number of open file descriptors', () => descriptors.value?.max)
   metrics.read(
     'counter',
-    {
-      name: 'process_cpu_seconds_total',
-      help: 'CPU time of the process, across all threads',
-    },
+    { name: 'process_cpu_seconds_total', help: 'CPU time of the process, across all threads' },
     () => host.cpuSeconds(),
   )
 }
@@ -34,10 +25,7 @@ export function declareProcessMetrics(metrics: Metrics, { clock, timers, host }:
 /** Until the returned function is called. */
 export function watchLoop(metrics: Metrics, { host }: Pick<Env, 'host'>): () => void {
   const delays = metrics.histogram(
-    {
-      name: 'chronik_event_loop_delay_seconds',
-      help: 'Event loop delay, sampled twenty times per second',
-    },
+    { name: 'chronik_event_loop_delay_seconds', help: 'Event loop delay, sampled twenty times per second' },
     SECONDS,
   )
   return host.watchLoop((seconds) => delays.observe(seconds))
@@ -55,10 +43,7 @@ export function declareDiskMetrics(
   metrics.beforeReading(() => space.refresh())
   metrics.read(
     'gauge',
-    {
-      name: 'chronik_disk_free_bytes',
-      help: 'Free space in the file system of the data directory',
-    },
+    { name: 'chronik_disk_free_bytes', help: 'Free space in the file system of the data directory' },
     () => space.value?.free,
   )
   metrics.read(

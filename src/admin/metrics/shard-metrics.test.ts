@@ -16,10 +16,7 @@ test('a family appears once, and ACLs filter the series of every shard', async (
     for (const group of [hidden, 'open']) counters.of(group).add(index + 5)
     return shardPage(metrics, index, timers)
   })
-  const pieces = mergePages(
-    await simulation.settle(Promise.all(pages)),
-    (_, value) => value !== hidden,
-  )
+  const pieces = mergePages(await simulation.settle(Promise.all(pages)), (_, value) => value !== hidden)
   assert.equal(
     [...pieces].join(''),
     '# HELP a_total A\n# TYPE a_total counter\na_total{group="open",shard="0"} 5\na_total{group="open",shard="1"} 6\n',

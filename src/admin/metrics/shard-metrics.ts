@@ -49,11 +49,7 @@ export function declareShardMetrics(metrics: Metrics, shard: ShardMetrics | unde
 }
 
 /** Labels every series with the shard. Yields to the event loop after each piece. */
-export async function shardPage(
-  metrics: Metrics,
-  index: number,
-  timers: Timers,
-): Promise<ShardPage> {
+export async function shardPage(metrics: Metrics, index: number, timers: Timers): Promise<ShardPage> {
   await metrics.refresh()
   const page = new Map<string, string[]>()
   for (const family of metrics.families()) {
@@ -80,9 +76,7 @@ export function* mergePages(pages: readonly ShardPage[], shows?: SeriesFilter): 
   for (const header of [...headers].toSorted()) {
     text += header
     for (const piece of pages.flatMap((page) => page.get(header) ?? [])) {
-      text += shows
-        ? piece.replaceAll(/[^\n]*\n/g, (line) => (isShown(line, shows) ? line : ''))
-        : piece
+      text += shows ? piece.replaceAll(/[^\n]*\n/g, (line) => (isShown(line, shows) ? line : '')) : piece
       seen += piece.length
       if (seen < PIECE_CHARACTERS) continue
       yield text

@@ -182,11 +182,7 @@ function skipsNothing({ producers, log }: Partition, offsets: readonly number[])
 }
 
 /** For the reader at `offset`. The tail counts from `tailFrom` on. */
-function skippedFrom(
-  { tail: [from, to], skipped }: Counts,
-  offset: number,
-  tailFrom = offset,
-): number {
+function skippedFrom({ tail: [from, to], skipped }: Counts, offset: number, tailFrom = offset): number {
   return Math.max(skipped[offset] ?? 0, to - Math.max(from, tailFrom))
 }
 

@@ -90,10 +90,7 @@ export class NodeRemoval {
     const metadataVoter = metadataVoters().some((voter) => nodes.includes(voter))
     const facts = { up: probe.isUp(nodeId), metadataVoter }
     const { clusterId } = image
-    return {
-      ok: true,
-      value: { clusterId, node: id, state, ...facts, replicas, ...preview, progress },
-    }
+    return { ok: true, value: { clusterId, node: id, state, ...facts, replicas, ...preview, progress } }
   }
 
   async start(id: number, options: RemovalOptions): Promise<AdminResult<RemovalState>> {
@@ -127,10 +124,7 @@ export class NodeRemoval {
       })
       if (!stayed.ok) return stayed
     }
-    return {
-      ok: true,
-      value: departure.nodes.filter((nodeId) => stateOf(image, nodeId) === 'leaving'),
-    }
+    return { ok: true, value: departure.nodes.filter((nodeId) => stateOf(image, nodeId) === 'leaving') }
   }
 
   async #replicasOn({ topics }: MetadataImage, nodes: readonly NodeId[]): Promise<number> {
@@ -180,12 +174,8 @@ function departureOf(
   if (stateOf(image, nodeId) === undefined) return unknownNode(image, nodeId)
   if (!machine) return { nodes: [nodeId], mayName }
   const name = machineNameOf(image, nodeId)
-  if (name === String(nodeId))
-    return { nodes: [...furtherShardsOf(image, nodeId), nodeId], mayName }
-  return refused(
-    'UNKNOWN_NODE',
-    `there is no machine ${nodeId}; node ${nodeId} is a shard of machine ${name}`,
-  )
+  if (name === String(nodeId)) return { nodes: [...furtherShardsOf(image, nodeId), nodeId], mayName }
+  return refused('UNKNOWN_NODE', `there is no machine ${nodeId}; node ${nodeId} is a shard of machine ${name}`)
 }
 
 function unknownNode({ members }: MetadataImage, nodeId: NodeId): AdminRefusal {

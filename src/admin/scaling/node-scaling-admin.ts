@@ -1,11 +1,7 @@
 // Carries out an operator's reassignments and balance plans. Any node can: it plans from its own metadata, and the controller validates.
 
 import type { NodeId } from '../../base/brand.ts'
-import {
-  proposeBalance,
-  REASSIGNMENTS_PER_BATCH,
-  submitMoves,
-} from '../../controller/balance/proposal.ts'
+import { proposeBalance, REASSIGNMENTS_PER_BATCH, submitMoves } from '../../controller/balance/proposal.ts'
 import type { MetadataImage } from '../../controller/metadata-image.ts'
 import {
   membershipOf,
@@ -61,8 +57,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
       unknownIn(this.#parts.controller.image, filter) ??
       this.#cancel(
         ({ topic, partition }) =>
-          (filter.topic ?? topic.name) === topic.name &&
-          (filter.partition ?? partition.index) === partition.index,
+          (filter.topic ?? topic.name) === topic.name && (filter.partition ?? partition.index) === partition.index,
         options,
       )
     )
@@ -91,23 +86,16 @@ export class NodeScalingAdmin implements ScalingAdmin {
     const { moves, nodes } = proposal.plan
     if (execute) {
       const { started, refusal } = await submitMoves(controller, moves)
-      if (refusal !== undefined)
-        return afterSome(refusedAbout(refusal.topic, refusal, mayName), started, 'started')
+      if (refusal !== undefined) return afterSome(refusedAbout(refusal.topic, refusal, mayName), started, 'started')
     }
     let [copies, bytes] = [0, 0]
     for (const move of moves) {
       copies += move.target.filter((nodeId) => !move.replicas.includes(nodeId)).length
       bytes += move.bytes
     }
-    const racked = nodes.map((node) => ({
-      ...node,
-      rack: image.brokers.get(String(node.nodeId))?.rack ?? null,
-    }))
+    const racked = nodes.map((node) => ({ ...node, rack: image.brokers.get(String(node.nodeId))?.rack ?? null }))
     const { notes } = proposal
-    return {
-      ok: true,
-      value: { partitions: moves.length, copies, bytes, nodes: racked, moves, notes },
-    }
+    return { ok: true, value: { partitions: moves.length, copies, bytes, nodes: racked, moves, notes } }
   }
 
   removal(nodeId: number, options = {}): Promise<AdminResult<RemovalReport>> {
@@ -147,19 +135,14 @@ export class NodeScalingAdmin implements ScalingAdmin {
     if (!(await hasController(this.#parts))) return NO_CONTROLLER
     const items = [...movingPartitions(controller.image)]
       .filter(matches)
-      .map(({ topic, partition }) => ({
-        topic: topic.name,
-        partition: partition.index,
-        replicas: null,
-      }))
+      .map(({ topic, partition }) => ({ topic: topic.name, partition: partition.index, replicas: null }))
     let cancelled = 0
     let refusal: AdminRefusal | undefined
     for (let at = 0; at < items.length; at += REASSIGNMENTS_PER_BATCH) {
       const batch = items.slice(at, at + REASSIGNMENTS_PER_BATCH)
       for (const [i, result] of (await controller.alterReassignments(batch)).entries()) {
         if (result.errorCode === ErrorCode.NONE) cancelled++
-        else if (!OVER.includes(result.errorCode))
-          refusal ??= refusedAbout(batch[i]!.topic, result, mayName)
+        else if (!OVER.includes(result.errorCode)) refusal ??= refusedAbout(batch[i]!.topic, result, mayName)
       }
       if (refusal !== undefined && refusal.error.code !== 'INVALID_REPLICA_ASSIGNMENT') break
     }
@@ -169,10 +152,7 @@ export class NodeScalingAdmin implements ScalingAdmin {
 }
 
 /** The move has finished, or its topic was deleted, since it was listed. */
-const OVER: readonly number[] = [
-  ErrorCode.NO_REASSIGNMENT_IN_PROGRESS,
-  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-]
+const OVER: readonly number[] = [ErrorCode.NO_REASSIGNMENT_IN_PROGRESS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]
 
 function afterSome({ error }: AdminRefusal, count: number, verb: string): AdminRefusal {
   const others = count === 0 ? '' : ` (Other reassignments ${verb}: ${count}.)`
@@ -184,9 +164,6 @@ function unknownIn(image: MetadataImage, filter: PartitionFilter): AdminRefusal 
   if (topic === undefined) return undefined
   const count = image.topics.get(topic)?.partitions.length
   if (count !== undefined && partition < count) return undefined
-  const message =
-    count === undefined
-      ? `there is no topic ${topic}`
-      : `${topic} has the partitions 0 to ${count - 1}`
+  const message = count === undefined ? `there is no topic ${topic}` : `${topic} has the partitions 0 to ${count - 1}`
   return refused('UNKNOWN_TOPIC_OR_PARTITION', message)
 }

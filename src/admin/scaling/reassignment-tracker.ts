@@ -5,11 +5,7 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
 import { majorityOf } from '../../base/voter-set.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
-import {
-  METADATA_LOG_ID,
-  METADATA_TOPIC,
-  type MetadataImage,
-} from '../../controller/metadata-image.ts'
+import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata-view.ts'
 import {
   type GroupMembership,
@@ -138,12 +134,7 @@ export class ReassignmentTracker {
     return bytes
   }
 
-  #progressOf(
-    group: MovingGroup,
-    size: number,
-    catchUps: readonly CatchUp[],
-    isReported: boolean,
-  ): MoveProgress {
+  #progressOf(group: MovingGroup, size: number, catchUps: readonly CatchUp[], isReported: boolean): MoveProgress {
     const { topic, partition, membership, reassignment } = group
     const { original, target, step, startedMs } = reassignment
     const adding = nodeIdsOf(without(target, membership.voters))
@@ -194,8 +185,7 @@ export class ReassignmentTracker {
     const now = { atMs: env.clock.monotonicMs(), partitions: moves.length, bytesRemaining }
     const rates = this.#ratesUpTo(now)
     const bytesPerSecond = rates.bytes > 0 ? rates.bytes : catchUpRate
-    const [left, rate] =
-      bytesRemaining > 0 ? [bytesRemaining, bytesPerSecond] : [moves.length, rates.partitions]
+    const [left, rate] = bytesRemaining > 0 ? [bytesRemaining, bytesPerSecond] : [moves.length, rates.partitions]
     const throttle = metadata.brokerConfigs()['chronik.reassignment.max.bytes.per.second']
     return {
       partitions: moves.length,
@@ -235,8 +225,7 @@ export class ReassignmentTracker {
       const stage = `${startedMs} ${step?.id} ${this.#reports.get(id)?.catchUps[0]?.leader}`
       const now = { stage, bytesRemaining: bytes - bytesCopied, atMs }
       const best = this.#marks.get(id)
-      const mark =
-        best?.stage === now.stage && best.bytesRemaining <= now.bytesRemaining ? best : now
+      const mark = best?.stage === now.stage && best.bytesRemaining <= now.bytesRemaining ? best : now
       marks.set(id, mark)
       stalledMs = Math.max(stalledMs, atMs - mark.atMs)
     })

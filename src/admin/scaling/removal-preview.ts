@@ -22,23 +22,12 @@ interface Parts {
 
 type Preview = Pick<RemovalReport, 'moves' | 'bytes' | 'obstacles'>
 
-export const withoutMoves = (obstacles: readonly string[]): Preview => ({
-  moves: [],
-  bytes: 0,
-  obstacles,
-})
+export const withoutMoves = (obstacles: readonly string[]): Preview => ({ moves: [], bytes: 0, obstacles })
 
 /** A refusal: the controller could not be asked, which says nothing about the removal. */
-export async function previewRemoval(
-  parts: Parts,
-  departure: Departure,
-): Promise<Preview | AdminRefusal> {
+export async function previewRemoval(parts: Parts, departure: Departure): Promise<Preview | AdminRefusal> {
   const { controller, probe } = parts
-  const check = await controller.changeMember({
-    kind: 'leave',
-    nodeId: departure.nodes[0]!,
-    validateOnly: true,
-  })
+  const check = await controller.changeMember({ kind: 'leave', nodeId: departure.nodes[0]!, validateOnly: true })
   const { image } = controller
   // The controller checks one node at a time, and names no topics.
   const obstacle = leaveObstacle(image, departure, controller.brokerConfigs())
@@ -46,10 +35,7 @@ export async function previewRemoval(
   if (check.errorCode !== ErrorCode.NONE) {
     const refusal = refusedBy(check)
     if (!isPassing(refusal)) return withoutMoves([refusal.error.message])
-    return refused(
-      'NO_LEADER',
-      `the controller could not check the removal: ${errorName(check.errorCode)}`,
-    )
+    return refused('NO_LEADER', `the controller could not check the removal: ${errorName(check.errorCode)}`)
   }
   const plan = planOf(parts, departure)
   const ids = plan.moves.map(({ topic, partition }) => logIdOf(image.topics.get(topic)!, partition))
@@ -61,10 +47,7 @@ export async function previewRemoval(
     for (const id of added) incomingBytes.set(id, (incomingBytes.get(id) ?? 0) + size)
     return { topic, partition, replicas: from, target: to, bytes: added.length * size }
   })
-  const obstacles = [
-    ...obstaclesOf(plan, departure),
-    ...(await shortages(image, probe, incomingBytes)),
-  ]
+  const obstacles = [...obstaclesOf(plan, departure), ...(await shortages(image, probe, incomingBytes))]
   return { moves, obstacles, bytes: moves.reduce((sum, { bytes }) => sum + bytes, 0) }
 }
 
@@ -106,8 +89,7 @@ const REMEDIES: Readonly<Record<EvacuationRefusal['kind'], string>> = {
 function obstaclesOf({ refusals }: EvacuationPlan, { mayName }: Departure): string[] {
   return [...Map.groupBy(refusals, ({ kind }) => kind)].map(([kind, alike]) => {
     const named = alike.find(({ topic }) => mayName(topic))
-    const subject =
-      named === undefined ? 'A partition' : `Partition ${named.topic}-${named.partition}`
+    const subject = named === undefined ? 'A partition' : `Partition ${named.topic}-${named.partition}`
     const others = alike.length === 1 ? '' : ` (${alike.length} partitions are affected)`
     return `${subject} ${(named ?? alike[0]!).reason}${others}. ${REMEDIES[kind]}`
   })

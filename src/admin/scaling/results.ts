@@ -29,22 +29,14 @@ const CODES: Readonly<Partial<Record<number, AdminErrorCode>>> = {
 }
 
 /** The same request may succeed in a moment. */
-export const isPassing = ({ error }: AdminRefusal): boolean =>
-  error.code === 'NO_LEADER' || error.code === 'TIMED_OUT'
+export const isPassing = ({ error }: AdminRefusal): boolean => error.code === 'NO_LEADER' || error.code === 'TIMED_OUT'
 
 /** For a result about this topic, which the controller's message may name. */
-export function refusedAbout(
-  topic: string,
-  result: CommandResult,
-  mayName: (topic: string) => boolean,
-): AdminRefusal {
+export function refusedAbout(topic: string, result: CommandResult, mayName: (topic: string) => boolean): AdminRefusal {
   const { error } = refusedBy(result)
   if (mayName(topic) || !error.message.includes(topic)) return refused(error.code, error.message)
   const name = errorName(result.errorCode)
-  return refused(
-    error.code,
-    `A partition of a topic that you may not describe was refused: ${name}.`,
-  )
+  return refused(error.code, `A partition of a topic that you may not describe was refused: ${name}.`)
 }
 
 /** Any other error leaves the outcome unknown. */

@@ -4,9 +4,7 @@ import type { AnswerOf } from '../api/operation.ts'
 import type { scalingOperations } from '../api/operations/scaling.ts'
 import type { AdminResult } from '../cluster-admin.ts'
 
-type Answer<Name extends keyof typeof scalingOperations> = AnswerOf<
-  (typeof scalingOperations)[Name]
->
+type Answer<Name extends keyof typeof scalingOperations> = AnswerOf<(typeof scalingOperations)[Name]>
 
 export type Reassignments = Answer<'reassignments'>
 export type ReassignmentProgress = Reassignments['progress']
@@ -47,14 +45,9 @@ export interface ScalingAdmin {
     options?: NamingOptions,
   ): Promise<AdminResult<Answer<'cancelReassignments'>>>
   /** Without `execute`, it only plans. */
-  balance(
-    options: NamingOptions & { readonly execute: boolean },
-  ): Promise<AdminResult<BalanceReport>>
+  balance(options: NamingOptions & { readonly execute: boolean }): Promise<AdminResult<BalanceReport>>
   /** `waitMs`: while the node is leaving, how long to wait for its removal. */
-  removal(
-    nodeId: number,
-    options?: RemovalOptions & { readonly waitMs?: number },
-  ): Promise<AdminResult<RemovalReport>>
+  removal(nodeId: number, options?: RemovalOptions & { readonly waitMs?: number }): Promise<AdminResult<RemovalReport>>
   removeNode(nodeId: number, options?: RemovalOptions): Promise<AdminResult<RemovalState>>
   /** Cancels `removeNode`. */
   keepNode(nodeId: number, options?: RemovalOptions): Promise<AdminResult<RemovalState>>

@@ -17,8 +17,7 @@ export interface ScalingMetricsParts {
 
 export function declareScalingMetrics(metrics: Metrics, parts: ScalingMetricsParts): void {
   const { nodeId, timers, metadata, tracker, metadataVoters } = parts
-  const gauge = (name: string, help: string, read: () => number): void =>
-    metrics.read('gauge', { name, help }, read)
+  const gauge = (name: string, help: string, read: () => number): void => metrics.read('gauge', { name, help }, read)
   gauge('chronik_nodes', 'Nodes in the cluster', () => metadata.image.members.size)
   gauge(
     'chronik_nodes_leaving',
@@ -28,19 +27,13 @@ export function declareScalingMetrics(metrics: Metrics, parts: ScalingMetricsPar
   gauge('chronik_metadata_voter', 'Whether this node votes on the metadata: 1 or 0', () =>
     metadataVoters().includes(nodeId) ? 1 : 0,
   )
-  const measured = new Measured(timers, async () =>
-    metadata.controllerId === nodeId ? tracker.measure() : undefined,
-  )
+  const measured = new Measured(timers, async () => (metadata.controllerId === nodeId ? tracker.measure() : undefined))
   metrics.beforeReading(() => measured.refresh())
   const ofController = (name: string, help: string, read: (of: TrackedReassignments) => number) =>
     gauge(name, `${help}; 0 on all nodes but the controller`, () =>
       measured.value === undefined ? 0 : read(measured.value),
     )
-  ofController(
-    'chronik_reassignments',
-    'Partitions that are being reassigned',
-    ({ progress }) => progress.partitions,
-  )
+  ofController('chronik_reassignments', 'Partitions that are being reassigned', ({ progress }) => progress.partitions)
   ofController(
     'chronik_reassignment_remaining_bytes',
     'Bytes that reassignments have yet to copy',

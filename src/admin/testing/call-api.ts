@@ -26,11 +26,7 @@ export class ApiCaller {
   readonly #tls: ConnectTls | undefined
 
   /** `tls`: the node is called over HTTPS. */
-  constructor(
-    address: NetAddress | undefined,
-    headers: Readonly<Record<string, string>> = {},
-    tls?: ConnectTls,
-  ) {
+  constructor(address: NetAddress | undefined, headers: Readonly<Record<string, string>> = {}, tls?: ConnectTls) {
     this.#tls = tls
     assert(address !== undefined, 'HTTP is on')
     this.#address = address
@@ -60,10 +56,7 @@ export class ApiCaller {
     return { status, ...error }
   }
 
-  #send(
-    { method, path }: Operation,
-    { params = {}, query = {}, body }: Asked,
-  ): Promise<HttpAnswer> {
+  #send({ method, path }: Operation, { params = {}, query = {}, body }: Asked): Promise<HttpAnswer> {
     const filled = path.replaceAll(/\{(\w+)\}/g, (_, name: string) =>
       encodeURIComponent(params[name] ?? assert.fail(`${path} needs ${name}`)),
     )

@@ -7,10 +7,5 @@ import { Callers, type CallersOptions } from '../callers/callers.ts'
 export function callersWith(options: Partial<CallersOptions> = {}): Callers {
   const env = { clock: new NodeClock(), random: new NodeRandom(), timers: new NodeTimers() }
   const log = createLogger({ write: () => undefined })
-  return new Callers({
-    env: { ...env, log },
-    accounts: () => undefined,
-    letsIn: () => true,
-    ...options,
-  })
+  return new Callers({ env: { ...env, log }, accounts: () => undefined, letsIn: () => true, ...options })
 }

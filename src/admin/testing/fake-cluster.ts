@@ -67,13 +67,7 @@ export class FakeCluster implements ClusterAdmin {
 
   topic(name: string): TopicView | undefined {
     if (!this.#topics.has(name)) return undefined
-    return {
-      id: `id-of-${name}`,
-      internal: false,
-      configs: {},
-      cleanupPolicy: ['delete'],
-      tiered: false,
-    }
+    return { id: `id-of-${name}`, internal: false, configs: {}, cleanupPolicy: ['delete'], tiered: false }
   }
 
   tierOf(topic: string, partition: number): TierView | undefined {
@@ -92,11 +86,7 @@ export class FakeCluster implements ClusterAdmin {
     return this.partitionsOf(topic).slice(from)
   }
 
-  transferLeader({
-    topic,
-    partition,
-    to = 2,
-  }: TransferRequest): Promise<AdminResult<TransferDone>> {
+  transferLeader({ topic, partition, to = 2 }: TransferRequest): Promise<AdminResult<TransferDone>> {
     this.asked.push(`transfer ${topic}-${partition} to ${to}`)
     return this.#answer(() => {
       const partitions = this.#topics.get(topic) ?? []
@@ -130,10 +120,7 @@ export class FakeCluster implements ClusterAdmin {
   metadataCopy({ secrets }: { readonly secrets: boolean }): AdminResult<MetadataCopy> {
     const open = (): Uint8Array => Uint8Array.of(1)
     const secret = secrets ? (): Uint8Array => Uint8Array.of(2) : undefined
-    return {
-      ok: true,
-      value: { clusterId: 'fake', offset: this.metadataOffset, open, secret, deletedTopics: [] },
-    }
+    return { ok: true, value: { clusterId: 'fake', offset: this.metadataOffset, open, secret, deletedTopics: [] } }
   }
 
   #setDraining(nodeId: number, draining: boolean): DrainAccepted {
@@ -160,9 +147,7 @@ export class FakeCluster implements ClusterAdmin {
   #answer<T>(act: () => T): Promise<AdminResult<T>> {
     const { failure } = this
     this.failure = undefined
-    return Promise.resolve(
-      failure === undefined ? { ok: true, value: act() } : { ok: false, error: failure },
-    )
+    return Promise.resolve(failure === undefined ? { ok: true, value: act() } : { ok: false, error: failure })
   }
 }
 

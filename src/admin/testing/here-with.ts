@@ -10,11 +10,7 @@ import type { LossAdmin } from '../loss-admin.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { Feed } from '../watch/feed.ts'
 
-export function hereWith(
-  admin: ClusterAdmin,
-  losses?: LossAdmin,
-  cleaner?: Here['cleaner'],
-): Promise<Here> {
+export function hereWith(admin: ClusterAdmin, losses?: LossAdmin, cleaner?: Here['cleaner']): Promise<Here> {
   return Promise.resolve({
     admin,
     get losses(): LossAdmin {

@@ -22,12 +22,7 @@ function say(log: Logger, change: MetadataChange): void {
   const { before, image } = change
   for (const { name, partitions } of change.topicsCreated) {
     const replicas = partitions[0]?.replicas.length ?? 0
-    log.info('a topic was created', {
-      event: 'topic',
-      topic: name,
-      partitions: partitions.length,
-      replicas,
-    })
+    log.info('a topic was created', { event: 'topic', topic: name, partitions: partitions.length, replicas })
   }
   for (const { name } of change.topicsDeleted) {
     log.info('a topic was deleted', { event: 'topic', topic: name })
@@ -40,23 +35,17 @@ function say(log: Logger, change: MetadataChange): void {
     for (const id of new Set([...before.brokerConfigs.keys(), ...image.brokerConfigs.keys()])) {
       const configs = differences(before.brokerConfigs.get(id), image.brokerConfigs.get(id))
       if (configs === '') continue
-      log.info('broker configs were changed', {
-        event: 'config',
-        node: id === '' ? 'all' : id,
-        configs,
-      })
+      log.info('broker configs were changed', { event: 'config', node: id === '' ? 'all' : id, configs })
     }
   }
   if (change.brokersChanged) sayMembers(log, change)
   sayReassignments(log, change)
   if (change.drainingChanged) {
     for (const node of image.draining) {
-      if (!before.draining.has(node))
-        log.info('a node is being drained of its leaderships', { event: 'node', node })
+      if (!before.draining.has(node)) log.info('a node is being drained of its leaderships', { event: 'node', node })
     }
     for (const node of before.draining) {
-      if (!image.draining.has(node))
-        log.info('the drain of a node was undone', { event: 'node', node })
+      if (!image.draining.has(node)) log.info('the drain of a node was undone', { event: 'node', node })
     }
   }
 }
@@ -87,15 +76,10 @@ function sayReassignments(log: Logger, { before, image }: MetadataChange): void 
 function sayTopic(log: Logger, old: TopicImage, topic: TopicImage): void {
   const { name, partitions } = topic
   if (partitions.length > old.partitions.length) {
-    log.info('partitions were added to a topic', {
-      event: 'topic',
-      topic: name,
-      partitions: partitions.length,
-    })
+    log.info('partitions were added to a topic', { event: 'topic', topic: name, partitions: partitions.length })
   }
   const configs = differences(old.configs, topic.configs)
-  if (configs !== '')
-    log.info('topic configs were changed', { event: 'config', topic: name, configs })
+  if (configs !== '') log.info('topic configs were changed', { event: 'config', topic: name, configs })
 }
 
 /** `retention.ms=5000, segment.ms=default` */

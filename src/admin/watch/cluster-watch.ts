@@ -54,10 +54,7 @@ export interface ClusterWatchOptions {
   readonly own: NodeWatch
   readonly nodes: () => readonly { readonly nodeId: number; readonly up: boolean }[]
   /** Undefined where the node does not answer soon. */
-  readonly ask: <Q extends Question>(
-    nodeId: number,
-    question: Q,
-  ) => Promise<Answers[Q['kind']] | undefined>
+  readonly ask: <Q extends Question>(nodeId: number, question: Q) => Promise<Answers[Q['kind']] | undefined>
 }
 
 /** Several who look at once cause no more work than one. */
@@ -126,9 +123,7 @@ interface Told {
 }
 
 /** By time; those of one node stay in their order, which is what a reader goes on from. */
-function merged(
-  nodes: readonly { readonly nodeId: number; readonly events: readonly NodeEvent[] }[],
-): Told[] {
+function merged(nodes: readonly { readonly nodeId: number; readonly events: readonly NodeEvent[] }[]): Told[] {
   const left = nodes.map(({ nodeId, events }) => ({ nodeId, events, at: 0 }))
   const all: Told[] = []
   for (;;) {

@@ -18,9 +18,7 @@ test('a line is an event, of the kind that it names', () => {
   log.debug('nothing')
   log.info('a node is up', { event: 'node', node: 2, gone: undefined })
   log.child({ part: 'journal' }).warn('the disk is slow', { event: 'nonsense' })
-  const kept = events
-    .read(10)
-    .map(({ kind, level, message, fields }) => [kind, level, message, fields])
+  const kept = events.read(10).map(({ kind, level, message, fields }) => [kind, level, message, fields])
   assert.deepEqual(kept, [
     ['node', 'info', 'a node is up', { node: 2 }],
     ['other', 'warn', 'the disk is slow', { part: 'journal' }],

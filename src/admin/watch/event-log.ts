@@ -59,9 +59,7 @@ export class EventLog {
 
   /** A logger that does what the given one does, and keeps the events. */
   watch(log: Logger): Logger {
-    return new WatchedLogger(log, {}, (level, message, fields) =>
-      this.#take(level, message, fields),
-    )
+    return new WatchedLogger(log, {}, (level, message, fields) => this.#take(level, message, fields))
   }
 
   /** The newest `limit`, oldest first; of those after the sequence, the first `limit`. */

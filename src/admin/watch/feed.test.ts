@@ -57,10 +57,7 @@ test('readers get the state, then what changes; without readers nothing is done'
   assert.equal(timers.waiting, 0, 'nobody reads yet')
   const one = stream[Symbol.asyncIterator]()
   await timers.tick()
-  assert.match(
-    String((await one.next()).value),
-    /^event: cluster\ndata: \{"n":1\}\n\nevent: stats\n/,
-  )
+  assert.match(String((await one.next()).value), /^event: cluster\ndata: \{"n":1\}\n\nevent: stats\n/)
   state = '{"n":2}'
   await timers.tick()
   assert.match(String((await one.next()).value), /event: cluster\ndata: \{"n":2\}\n\n/)

@@ -94,9 +94,7 @@ export class Feed {
   #run(act: () => Promise<unknown>): void {
     act().catch((error: unknown) => {
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
-      this.#options.log.error('the cluster stream failed unexpectedly; please report this', {
-        cause,
-      })
+      this.#options.log.error('the cluster stream failed unexpectedly; please report this', { cause })
       this.close()
     })
   }
@@ -106,16 +104,12 @@ export class Feed {
     const now = await cluster()
     if (now !== this.#cluster) this.#give(frame('cluster', now))
     this.#cluster = now
-    const events = (await this.#newEvents()).map((event) => ({
-      event,
-      text: frame('event', event),
-    }))
+    const events = (await this.#newEvents()).map((event) => ({ event, text: frame('event', event) }))
     for (const reader of this.#readers) {
       const shows = reader.newFilter()
       for (const { event, text } of events) if (shows(event)) reader.give(text)
     }
-    if (++this.#ticks % STATS_TICKS === 0)
-      this.#give(frame('stats', { nodes: await watch.stats() }))
+    if (++this.#ticks % STATS_TICKS === 0) this.#give(frame('stats', { nodes: await watch.stats() }))
   }
 
   /** None the first time. */

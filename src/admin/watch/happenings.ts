@@ -86,13 +86,7 @@ class Happenings {
 
   async #look(): Promise<void> {
     this.#node.look()
-    const found: Found = {
-      taken: [],
-      fellOut: new Map(),
-      cameBack: new Map(),
-      leaderless: [],
-      ledAgain: [],
-    }
+    const found: Found = { taken: [], fellOut: new Map(), cameBack: new Map(), leaderless: [], ledAgain: [] }
     const known = new Map<Partition, Known>()
     for (const partition of this.#options.broker.partitions.all()) {
       known.set(partition, this.#compare(partition, found))
@@ -113,8 +107,7 @@ class Happenings {
       if (epoch !== before.epoch) found.taken.push(partition)
       const voters = this.#votersOf(partition)
       const missing = this.#missing(partition, voters)
-      for (const node of missing)
-        if (!before.missing.includes(node)) add(found.fellOut, node, partition)
+      for (const node of missing) if (!before.missing.includes(node)) add(found.fellOut, node, partition)
       for (const node of before.missing)
         if (!missing.includes(node) && voters.includes(node)) add(found.cameBack, node, partition)
       if (before.leaderless > 1) found.ledAgain.push(partition)
@@ -138,9 +131,7 @@ class Happenings {
 
   #missing({ log }: Partition, replicas: readonly NodeId[]): readonly NodeId[] {
     const inSync = this.#options.host.inSync(log.id, replicas)
-    return inSync.length === replicas.length
-      ? NOBODY
-      : replicas.filter((id) => !inSync.includes(id))
+    return inSync.length === replicas.length ? NOBODY : replicas.filter((id) => !inSync.includes(id))
   }
 
   #isLed({ topicId, index, role }: Partition): boolean {
@@ -154,10 +145,7 @@ class Happenings {
   #say({ taken, fellOut, cameBack, leaderless, ledAgain }: Found): void {
     const { log } = this.#options.env
     if (taken.length > 0) {
-      log.info('this node became the leader of partitions', {
-        event: 'leader-change',
-        ...some(taken),
-      })
+      log.info('this node became the leader of partitions', { event: 'leader-change', ...some(taken) })
     }
     for (const [node, partitions] of fellOut) {
       log.warn('a replica left the ISR', { event: 'isr', node, ...some(partitions) })
@@ -183,8 +171,5 @@ function add(to: Map<NodeId, Partition[]>, node: NodeId, partition: Partition): 
 function some(partitions: readonly Partition[]): LogFields {
   const named = partitions.slice(0, NAMED_MAX).map(({ topic, index }) => `${topic}-${index}`)
   const more = partitions.length - named.length
-  return {
-    count: partitions.length,
-    partitions: `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`,
-  }
+  return { count: partitions.length, partitions: `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}` }
 }

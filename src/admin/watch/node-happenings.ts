@@ -49,9 +49,7 @@ export class NodeHappenings {
     this.#looksWithoutController = controllerId === undefined ? this.#looksWithoutController + 1 : 0
     // Elections take less than a second.
     if (this.#looksWithoutController === 2) {
-      log.warn('no controller is known: a majority of the nodes is down or unreachable', {
-        event: 'election',
-      })
+      log.warn('no controller is known: a majority of the nodes is down or unreachable', { event: 'election' })
     }
   }
 
@@ -61,8 +59,7 @@ export class NodeHappenings {
       const count = metrics.sum(ELECTIONS, { reason })
       const since = count - (this.#elections.get(reason) ?? 0)
       this.#elections.set(reason, count)
-      if (since > 0)
-        log.info('this node started an election', { event: 'election', reason, count: since })
+      if (since > 0) log.info('this node started an election', { event: 'election', reason, count: since })
     }
   }
 

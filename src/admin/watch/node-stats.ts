@@ -121,10 +121,7 @@ export class StatsHistory {
 
   #timesSince(): TimesOf {
     return Object.fromEntries(
-      Object.entries(TIMES).map(([name, [metric, labels]]) => [
-        name,
-        this.#timesOf(name, metric, labels),
-      ]),
+      Object.entries(TIMES).map(([name, [metric, labels]]) => [name, this.#timesOf(name, metric, labels)]),
     ) as TimesOf
   }
 

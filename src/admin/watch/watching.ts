@@ -41,9 +41,7 @@ export class Watching {
     }))
     const stats = new StatsHistory({ nodeId, metrics, clock, timers, space })
     const own = new NodeWatch(stats, events)
-    calls.handle(CallMethod.WATCH, async (_from, body) =>
-      encode(await own.answer(decode(body) as Question)),
-    )
+    calls.handle(CallMethod.WATCH, async (_from, body) => encode(await own.answer(decode(body) as Question)))
     this.watch = new ClusterWatch({
       nodeId,
       clock,
@@ -51,12 +49,7 @@ export class Watching {
       nodes: () => admin.view().nodes,
       ask: async (node, question) => {
         try {
-          const answer = await calls.call(
-            asNodeId(node),
-            CallMethod.WATCH,
-            encode(question),
-            ANSWER_MS_MAX,
-          )
+          const answer = await calls.call(asNodeId(node), CallMethod.WATCH, encode(question), ANSWER_MS_MAX)
           return decode(answer) as never
         } catch (error) {
           if (error instanceof CallError) return undefined

@@ -1,11 +1,6 @@
 // Test support: a store in memory.
 
-import {
-  type ObjectBody,
-  type ObjectList,
-  type ObjectStore,
-  ObjectStoreError,
-} from '../../objects/object-store.ts'
+import { type ObjectBody, type ObjectList, type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 
 export class MemoryStore implements ObjectStore {
   readonly objects = new Map<string, Uint8Array>()

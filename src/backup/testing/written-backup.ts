@@ -20,22 +20,12 @@ export function writerEnv(seed = 1): Env {
   return new Simulation(seed).host('backup').boot()
 }
 
-export function openWriter(
-  store: ObjectStore,
-  options: Partial<ChainWriterOptions> = {},
-): Promise<ChainWriter> {
-  return ChainWriter.open({
-    ...{ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv() },
-    ...options,
-  })
+export function openWriter(store: ObjectStore, options: Partial<ChainWriterOptions> = {}): Promise<ChainWriter> {
+  return ChainWriter.open({ ...{ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv() }, ...options })
 }
 
 /** One record for each offset. */
-export function pieceOf(
-  from: number,
-  to: number,
-  { partition = 0, missed = 0, logStart = 0 } = {},
-): TakenPiece {
+export function pieceOf(from: number, to: number, { partition = 0, missed = 0, logStart = 0 } = {}): TakenPiece {
   const records = Array.from({ length: to - from }, (_, i) => ({
     key: null,
     value: new TextEncoder().encode(`record ${from + i}`),

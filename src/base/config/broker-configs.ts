@@ -36,9 +36,7 @@ import { sharePartitionConfigs } from './share-partition-configs.ts'
 const MIB = 1024 * 1024
 const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer'
 const AUTO_OR_POSITIVE = (value: number): string | undefined =>
-  value === 0
-    ? 'give a positive replication factor, or -1 to derive it from the cluster size'
-    : undefined
+  value === 0 ? 'give a positive replication factor, or -1 to derive it from the cluster size' : undefined
 
 export const brokerConfigs = {
   'node.id': intConfig({
@@ -51,8 +49,7 @@ export const brokerConfigs = {
     default: 'chronik-data',
     importance: 'high',
     documentation: 'The data directory of this node.',
-    refuse: (path) =>
-      path === '' || path.includes(',') ? 'only one data directory is supported' : undefined,
+    refuse: (path) => (path === '' || path.includes(',') ? 'only one data directory is supported' : undefined),
   }),
   listeners: listConfig({
     default: ['PLAINTEXT://127.0.0.1:9092'],
@@ -67,12 +64,7 @@ export const brokerConfigs = {
       'advertises the addresses in listeners.',
   }),
   'listener.security.protocol.map': listConfig({
-    default: [
-      'PLAINTEXT:PLAINTEXT',
-      'SSL:SSL',
-      'SASL_PLAINTEXT:SASL_PLAINTEXT',
-      'SASL_SSL:SASL_SSL',
-    ],
+    default: ['PLAINTEXT:PLAINTEXT', 'SSL:SSL', 'SASL_PLAINTEXT:SASL_PLAINTEXT', 'SASL_SSL:SASL_SSL'],
     importance: 'high',
     documentation:
       'The security protocol of each listener, as NAME:PROTOCOL. A listener that is not in the map uses the security ' +
@@ -94,8 +86,7 @@ export const brokerConfigs = {
   'auto.create.topics.enable': booleanConfig({
     default: true,
     importance: 'high',
-    documentation:
-      'Whether a topic is created automatically when a client requests an unknown one.',
+    documentation: 'Whether a topic is created automatically when a client requests an unknown one.',
   }),
   'delete.topic.enable': booleanConfig({
     default: true,
@@ -157,8 +148,7 @@ export const brokerConfigs = {
     default: 100 * MIB,
     min: 1024,
     importance: 'high',
-    documentation:
-      'The maximum size of a request. A request above the maximum size closes the connection.',
+    documentation: 'The maximum size of a request. A request above the maximum size closes the connection.',
   }),
   'queued.max.requests': intConfig({
     default: 16,
@@ -203,8 +193,7 @@ export const brokerConfigs = {
     default: 15_000,
     min: 0,
     dynamic: 'cluster-wide',
-    documentation:
-      'How often the log cleaner checks whether a compacted log has enough new data to be compacted.',
+    documentation: 'How often the log cleaner checks whether a compacted log has enough new data to be compacted.',
   }),
   'log.retention.check.interval.ms': longConfig({
     default: 300_000,
@@ -231,8 +220,7 @@ export const brokerConfigs = {
   'group.initial.rebalance.delay.ms': intConfig({
     default: 3_000,
     min: 0,
-    documentation:
-      'How long the first rebalance of a new or empty group waits for more members to join.',
+    documentation: 'How long the first rebalance of a new or empty group waits for more members to join.',
   }),
   'group.max.size': intConfig({
     default: 2 ** 31 - 1,

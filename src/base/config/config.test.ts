@@ -15,11 +15,7 @@ import {
   resolveTopicConfigs,
 } from './resolve.ts'
 import { topicConfigs } from './topic-configs.ts'
-import {
-  refuseDynamicBrokerConfig,
-  validateBrokerConfigs,
-  validateTopicConfigs,
-} from './validate.ts'
+import { refuseDynamicBrokerConfig, validateBrokerConfigs, validateTopicConfigs } from './validate.ts'
 
 const map = (entries: Record<string, string>) => new Map(Object.entries(entries))
 

@@ -11,8 +11,7 @@ export const consumerGroupConfigs = {
   'group.consumer.assignors': listConfig({
     default: ['uniform', 'range'],
     values: ['uniform', 'range'],
-    documentation:
-      'The assignors that consumers may choose with group.remote.assignor. The first one is the default.',
+    documentation: 'The assignors that consumers may choose with group.remote.assignor. The first one is the default.',
     refuse: (names) => (names.length === 0 ? 'give at least one assignor' : undefined),
   }),
   'group.consumer.migration.policy': enumConfig({

@@ -4,15 +4,7 @@
 //
 // A value that would be accepted and then ignored is worse than an error, so a definition refuses what is not honoured.
 
-export type ConfigType =
-  | 'boolean'
-  | 'int'
-  | 'long'
-  | 'double'
-  | 'string'
-  | 'list'
-  | 'enum'
-  | 'password'
+export type ConfigType = 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'enum' | 'password'
 export type ConfigValue = boolean | number | string | readonly string[]
 export type Importance = 'high' | 'medium' | 'low'
 
@@ -104,9 +96,7 @@ export function stringConfig(options: Options<string>): ConfigDefinition<string>
 }
 
 /** A text that nobody is told, once it is set. */
-export function passwordConfig(
-  options: Omit<Options<string>, 'default'>,
-): ConfigDefinition<string> {
+export function passwordConfig(options: Omit<Options<string>, 'default'>): ConfigDefinition<string> {
   return { ...common({ default: '', ...options }), type: 'password', defaultText: '' }
 }
 
@@ -114,24 +104,14 @@ export function passwordConfig(
 export function listConfig(
   options: Options<readonly string[]> & { readonly values?: readonly string[] },
 ): ConfigDefinition<readonly string[]> {
-  return {
-    ...common(options),
-    values: options.values,
-    type: 'list',
-    defaultText: options.default.join(','),
-  }
+  return { ...common(options), values: options.values, type: 'list', defaultText: options.default.join(',') }
 }
 
 /** One of a few words. */
 export function enumConfig<const T extends string>(
   options: Options<NoInfer<T>> & { readonly values: readonly T[] },
 ): ConfigDefinition<T> {
-  return {
-    ...common<T>(options),
-    values: options.values,
-    type: 'enum',
-    defaultText: options.default,
-  }
+  return { ...common<T>(options), values: options.values, type: 'enum', defaultText: options.default }
 }
 
 /** Refuses every value but the default. */
@@ -143,9 +123,7 @@ export function onlyDefault<T extends ConfigValue>(
   return (value) => (String(value) === wanted ? undefined : reason)
 }
 
-function common<T extends ConfigValue>(
-  options: Options<T>,
-): Omit<ConfigDefinition<T>, 'type' | 'defaultText'> {
+function common<T extends ConfigValue>(options: Options<T>): Omit<ConfigDefinition<T>, 'type' | 'defaultText'> {
   return {
     default: options.default,
     documentation: options.documentation,

@@ -4,11 +4,7 @@
 import { enumConfig, listConfig, passwordConfig, stringConfig } from './definition.ts'
 
 /** Those that name files. */
-export const STORE_LOCATIONS = [
-  'ssl.keystore.location',
-  'chronik.ssl.key.location',
-  'ssl.truststore.location',
-] as const
+export const STORE_LOCATIONS = ['ssl.keystore.location', 'chronik.ssl.key.location', 'ssl.truststore.location'] as const
 
 const STORE_TYPES = ['', 'PEM', 'PKCS12', 'JKS'] as const
 
@@ -29,13 +25,11 @@ export const encryptionConfigs = {
   'ssl.keystore.type': enumConfig({
     default: '',
     values: STORE_TYPES,
-    documentation:
-      'The format of the keystore. If no format is set, it is detected from the content of the keystore.',
+    documentation: 'The format of the keystore. If no format is set, it is detected from the content of the keystore.',
   }),
   'ssl.keystore.password': passwordConfig({
     importance: 'high',
-    documentation:
-      'The password of a PKCS#12 or JKS keystore. For an encrypted key in PEM, use ssl.key.password.',
+    documentation: 'The password of a PKCS#12 or JKS keystore. For an encrypted key in PEM, use ssl.key.password.',
   }),
   'ssl.key.password': passwordConfig({
     importance: 'high',

@@ -1,13 +1,7 @@
 // The group configs: Kafka's names and defaults (GroupConfig) for consumer and share groups, and our own under `chronik.`. They belong
 // to a group id, whether or not such a group exists. Classic groups have none: their members bring their own timeouts.
 
-import {
-  booleanConfig,
-  type ConfigValues,
-  enumConfig,
-  intConfig,
-  stringConfig,
-} from './definition.ts'
+import { booleanConfig, type ConfigValues, enumConfig, intConfig, stringConfig } from './definition.ts'
 import { groupDefaultConfigs, type GroupDefaultName } from './group-default-configs.ts'
 import { parseOffsetReset } from './offset-reset.ts'
 
@@ -15,12 +9,7 @@ const DAY_MS = 24 * 60 * 60 * 1000
 
 /** A config whose default and bounds are broker configs. */
 const bounded = (synonym: GroupDefaultName, min: number, documentation: string) =>
-  intConfig({
-    default: groupDefaultConfigs[synonym].default,
-    synonyms: [synonym],
-    min,
-    documentation,
-  })
+  intConfig({ default: groupDefaultConfigs[synonym].default, synonyms: [synonym], min, documentation })
 
 export const groupConfigs = {
   'consumer.session.timeout.ms': bounded(

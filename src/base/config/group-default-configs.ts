@@ -38,12 +38,7 @@ function triple<const Kind extends string, const Name extends string>(
 
 const SESSION: Ranges = { default: [45_000, 1], min: [45_000, 1], max: [60_000, 1] }
 const HEARTBEAT: Ranges = { default: [5_000, 1], min: [5_000, 1], max: [15_000, 1] }
-const ASSIGNMENT: Ranges = {
-  default: [1_000, 0],
-  min: [0, 0],
-  max: [15_000, 0],
-  dynamic: 'cluster-wide',
-}
+const ASSIGNMENT: Ranges = { default: [1_000, 0], min: [0, 0], max: [15_000, 0], dynamic: 'cluster-wide' }
 
 export const groupDefaultConfigs = {
   ...triple('consumer', 'session.timeout.ms', SESSION),
@@ -57,11 +52,7 @@ export const groupDefaultConfigs = {
     min: [15_000, 1_000, 30_000],
     max: [60_000, 30_000, 3_600_000],
   }),
-  ...triple('share', 'delivery.count.limit', {
-    default: [5, 2, 10],
-    min: [2, 2, 5],
-    max: [10, 5, 25],
-  }),
+  ...triple('share', 'delivery.count.limit', { default: [5, 2, 10], min: [2, 2, 5], max: [10, 5, 25] }),
   ...triple('share', 'partition.max.record.locks', {
     default: [2_000, 100, 10_000],
     min: [100, 100, 2_000],
@@ -89,9 +80,7 @@ export const GROUP_CONFIG_BOUNDS: ReadonlyMap<string, GroupConfigBounds> = new M
 )
 
 /** Undefined when each default lies within its bounds, and heartbeats are more frequent than session timeouts. */
-export function groupDefaultsProblem(
-  valueOf: (name: GroupDefaultName) => number,
-): string | undefined {
+export function groupDefaultsProblem(valueOf: (name: GroupDefaultName) => number): string | undefined {
   const shown = (name: GroupDefaultName): string => `${name} (${valueOf(name)})`
   for (const { default: name, min, max } of GROUP_CONFIG_BOUNDS.values()) {
     if (valueOf(name) < valueOf(min)) return `${shown(name)} must be at least ${shown(min)}`

@@ -28,8 +28,7 @@ function sources(which: 'tables' | 'others'): string {
 
 /** Whether any value but the default is accepted. */
 function canBeSet(definition: AnyConfigDefinition): boolean {
-  const others =
-    definition.values ?? (definition.type === 'boolean' ? ['true', 'false'] : undefined)
+  const others = definition.values ?? (definition.type === 'boolean' ? ['true', 'false'] : undefined)
   if (typeof definition.default === 'number') {
     return definition.refuse(definition.default + 1) === undefined
   }
@@ -48,11 +47,9 @@ function canBeSet(definition: AnyConfigDefinition): boolean {
 test('every config that can be set is read by the node', () => {
   const [tables, others] = [sources('tables'), sources('others')]
   // The tables name each; what reads one there takes it from the configs in force.
-  const isRead = (name: string) =>
-    others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
+  const isRead = (name: string) => others.includes(`'${name}'`) || tables.includes(`config['${name}']`)
   // The defaults and bounds of group configs take effect through those.
-  const unread = (name: string) =>
-    !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
+  const unread = (name: string) => !isRead(name) && !KEPT_ANYWAY.has(name) && !Object.hasOwn(groupDefaultConfigs, name)
   const settable = [brokerConfigs, topicConfigs, groupConfigs]
     .flatMap((table) => Object.entries<AnyConfigDefinition>(table))
     .filter(([, definition]) => canBeSet(definition))

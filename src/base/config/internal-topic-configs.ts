@@ -19,9 +19,7 @@ const replicationFactor = (topic: string) =>
       `The replication factor of ${topic}. A positive value applies only when the topic is created. With -1, it follows ` +
       'the size of the cluster, as for offsets.topic.replication.factor.',
     refuse: (value) =>
-      value === 0
-        ? 'give a positive replication factor, or -1 to derive it from the cluster size'
-        : undefined,
+      value === 0 ? 'give a positive replication factor, or -1 to derive it from the cluster size' : undefined,
   })
 
 const segmentBytes = (topic: string) =>

@@ -7,8 +7,7 @@ export interface JaasEntry {
 
 /** Undefined where the text has another form. It holds passwords, so no message may quote it. */
 export function parseJaas(text: string): JaasEntry | undefined {
-  const [, module, list] =
-    /^\s*([\w.$]+)\s+(?:required|requisite|sufficient|optional)\b([^]*);\s*$/i.exec(text) ?? []
+  const [, module, list] = /^\s*([\w.$]+)\s+(?:required|requisite|sufficient|optional)\b([^]*);\s*$/i.exec(text) ?? []
   if (module === undefined || list === undefined) return undefined
   const option = /\s+([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\[^])*)"|'((?:[^'\\]|\\[^])*)'|([^\s"';]+))/y
   const options = new Map<string, string>()

@@ -19,10 +19,7 @@ interface KafkaConfig {
 }
 
 /** Written by `npm run compat -- configs` from Kafka's own classes. */
-const kafka: readonly KafkaConfig[] = readFileSync(
-  join(import.meta.dirname, 'fixtures', 'kafka-4.4.0.tsv'),
-  'utf8',
-)
+const kafka: readonly KafkaConfig[] = readFileSync(join(import.meta.dirname, 'fixtures', 'kafka-4.4.0.tsv'), 'utf8')
   .trimEnd()
   .split('\n')
   .map((line) => {
@@ -30,13 +27,9 @@ const kafka: readonly KafkaConfig[] = readFileSync(
     return { kind, name, value, valid, mode }
   })
 
-const decision = readFileSync(
-  join(import.meta.dirname, '../../../docs/decisions/0025-configs-of-kafka.md'),
-  'utf8',
-)
+const decision = readFileSync(join(import.meta.dirname, '../../../docs/decisions/0025-configs-of-kafka.md'), 'utf8')
 
-const tableOf = ({ kind }: KafkaConfig): ConfigTable =>
-  kind === 'topic' ? topicConfigs : allBrokerConfigs
+const tableOf = ({ kind }: KafkaConfig): ConfigTable => (kind === 'topic' ? topicConfigs : allBrokerConfigs)
 
 function differences(config: KafkaConfig, ours: AnyConfigDefinition): string[] {
   if (config.kind === 'broker' && ours.dynamic !== config.mode) return [`mode ${ours.dynamic}`]

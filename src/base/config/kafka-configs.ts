@@ -22,23 +22,12 @@ const NO_POLICIES = 'Java classes cannot be loaded, so this policy would not be 
 
 const kafkaOnly: readonly KafkaOnly[] = [
   {
-    names: [
-      'create.topic.policy.class.name',
-      'alter.config.policy.class.name',
-      'client.quota.callback.class',
-    ],
+    names: ['create.topic.policy.class.name', 'alter.config.policy.class.name', 'client.quota.callback.class'],
     why: NO_POLICIES,
     only: '',
   },
-  {
-    names: ['config.providers'],
-    why: 'config providers are not supported; write the values themselves',
-    only: '',
-  },
-  {
-    names: ['process.roles'],
-    why: 'every node is both broker and controller',
-  },
+  { names: ['config.providers'], why: 'config providers are not supported; write the values themselves', only: '' },
+  { names: ['process.roles'], why: 'every node is both broker and controller' },
   {
     names: ['controller.listener.names', 'inter.broker.listener.name', 'early.start.listeners'],
     why: 'nodes communicate over a separate address, set with raft',
@@ -51,14 +40,8 @@ const kafkaOnly: readonly KafkaOnly[] = [
     names: ['controller.quorum.voters', 'controller.quorum.bootstrap.servers'],
     why: 'the nodes of a cluster are listed as peers, id@host:port',
   },
-  {
-    names: ['broker.id'],
-    why: 'use node.id instead',
-  },
-  {
-    names: ['log.dir', 'metadata.log.dir'],
-    why: 'all data is stored in one directory, log.dirs',
-  },
+  { names: ['broker.id'], why: 'use node.id instead' },
+  { names: ['log.dir', 'metadata.log.dir'], why: 'all data is stored in one directory, log.dirs' },
   {
     names: [
       'background.threads',
@@ -110,10 +93,7 @@ const kafkaOnly: readonly KafkaOnly[] = [
     ],
     why: 'Chronik replicates and recovers differently, with Raft',
   },
-  {
-    names: ['controlled.shutdown.enable'],
-    why: 'a node always transfers its leaderships before it stops',
-  },
+  { names: ['controlled.shutdown.enable'], why: 'a node always transfers its leaderships before it stops' },
   {
     names: ['log.cleaner.enable', 'log.cleaner.dedupe.buffer.size', 'log.cleaner.io.'],
     why: 'compaction is always enabled, and yields to requests automatically',
@@ -148,19 +128,13 @@ const kafkaOnly: readonly KafkaOnly[] = [
     ],
     why: 'Chronik uses a fixed value for this setting',
   },
-  {
-    names: ['queued.max.request.bytes'],
-    why: 'use chronik.inflight.bytes.max instead',
-  },
+  { names: ['queued.max.request.bytes'], why: 'use chronik.inflight.bytes.max instead' },
   {
     names: ['kafka.metrics.', 'metric.reporters', 'metrics.', 'telemetry.max.bytes'],
     why: 'metrics are served at /metrics, in the Prometheus format',
   },
   ...kafkaOnlySecurity,
-  {
-    names: ['alter.log.dirs.replication.quota.', 'replication.quota.'],
-    why: 'replication quotas are not supported',
-  },
+  { names: ['alter.log.dirs.replication.quota.', 'replication.quota.'], why: 'replication quotas are not supported' },
   {
     names: ['add.partitions.to.txn.retry.backoff.ms', 'add.partitions.to.txn.retry.backoff.max.ms'],
     why: 'the transaction coordinator holds such a request until it can go on, so nothing is retried',
@@ -177,10 +151,7 @@ const kafkaOnly: readonly KafkaOnly[] = [
     names: ['transaction.state.log.load.buffer.size'],
     why: 'every replica keeps the transaction state in memory, so a new coordinator loads nothing',
   },
-  {
-    names: ['transaction.two.phase.commit.enable'],
-    why: 'two-phase commit (KIP-939) is not supported',
-  },
+  { names: ['transaction.two.phase.commit.enable'], why: 'two-phase commit (KIP-939) is not supported' },
   {
     names: ['group.share.', 'group.streams.'],
     why: 'streams groups are not supported, and share groups need no such setting',
@@ -217,10 +188,7 @@ const unlisted: readonly KafkaOnly[] = [
     names: ['replica.alter.log.dirs.io.max.bytes.per.second'],
     why: 'a node has one data directory, so replicas never move between directories',
   },
-  {
-    names: ['rsm.config.', 'rlmm.config.'],
-    why: 'this setting configures Java classes, which Chronik cannot load',
-  },
+  { names: ['rsm.config.', 'rlmm.config.'], why: 'this setting configures Java classes, which Chronik cannot load' },
   {
     names: [
       'zookeeper.',
@@ -241,8 +209,7 @@ const unlisted: readonly KafkaOnly[] = [
   },
 ]
 
-const PER_LISTENER =
-  /^listener\.name\.[^.]+\.(?:(?:gssapi|oauthbearer|plain|scram-sha-256|scram-sha-512)\.)?(.+)$/
+const PER_LISTENER = /^listener\.name\.[^.]+\.(?:(?:gssapi|oauthbearer|plain|scram-sha-256|scram-sha-512)\.)?(.+)$/
 
 /** Undefined: Kafka has no such broker config, or this broker has it too. */
 export function findKafkaOnly(name: string): KafkaOnly | undefined {
@@ -251,18 +218,11 @@ export function findKafkaOnly(name: string): KafkaOnly | undefined {
   const ofListener = PER_LISTENER.exec(name)?.[1]
   if (ofListener !== undefined) {
     if (startConfigDefinition(ofListener) === undefined) return findKafkaOnly(ofListener)
-    return {
-      names: [name],
-      why: `set ${ofListener} for the whole node; it cannot be set per listener`,
-      only: '',
-    }
+    return { names: [name], why: `set ${ofListener} for the whole node; it cannot be set per listener`, only: '' }
   }
-  const isMeant = (one: string): boolean =>
-    one === name || (one.endsWith('.') && name.startsWith(one))
+  const isMeant = (one: string): boolean => one === name || (one.endsWith('.') && name.startsWith(one))
   const all = [...kafkaOnly, ...unlisted]
-  return (
-    all.find(({ names }) => names.includes(name)) ?? all.find(({ names }) => names.some(isMeant))
-  )
+  return all.find(({ names }) => names.includes(name)) ?? all.find(({ names }) => names.some(isMeant))
 }
 
 /** For the documentation: those of Kafka 4. */

@@ -16,10 +16,7 @@ const oneOf =
 const JAAS_MODULES: ReadonlyMap<string, RegExp> = new Map([
   [`${SECURITY}.plain.PlainLoginModule`, /^(username|password)$/],
   [`${SECURITY}.scram.ScramLoginModule`, /^(username|password|tokenauth)$/],
-  [
-    `${SECURITY}.oauthbearer.OAuthBearerLoginModule`,
-    /^(clientId|clientSecret|scope|extension_\w+|unsecuredLogin\w+)$/,
-  ],
+  [`${SECURITY}.oauthbearer.OAuthBearerLoginModule`, /^(clientId|clientSecret|scope|extension_\w+|unsecuredLogin\w+)$/],
 ])
 
 function isClientOnlyJaas(text: string): boolean {
@@ -36,12 +33,7 @@ export const kafkaOnlySecurity: readonly KafkaOnly[] = [
     only: '',
   },
   {
-    names: [
-      'ssl.engine.factory.class',
-      'ssl.provider',
-      'ssl.secure.random.implementation',
-      'security.providers',
-    ],
+    names: ['ssl.engine.factory.class', 'ssl.provider', 'ssl.secure.random.implementation', 'security.providers'],
     why: `${NO_CLASSES}; TLS and random numbers come from the OpenSSL of Node.js`,
     only: '',
   },
@@ -51,21 +43,13 @@ export const kafkaOnlySecurity: readonly KafkaOnly[] = [
     harmless: { values: '`PKIX`, `SunX509`', test: oneOf('PKIX', 'SunX509') },
   },
   {
-    names: [
-      'ssl.protocol',
-      'ssl.keymanager.algorithm',
-      'ssl.endpoint.identification.algorithm',
-      'ssl.allow.',
-    ],
+    names: ['ssl.protocol', 'ssl.keymanager.algorithm', 'ssl.endpoint.identification.algorithm', 'ssl.allow.'],
     why: "this setting tunes Java's TLS implementation, which Chronik does not use",
   },
   {
     names: ['principal.builder.class'],
     why: `${NO_CLASSES}; a principal is the SASL user, or the certificate's subject after ssl.principal.mapping.rules`,
-    harmless: {
-      values: "Kafka's default",
-      test: oneOf(`${SECURITY}.authenticator.DefaultKafkaPrincipalBuilder`),
-    },
+    harmless: { values: "Kafka's default", test: oneOf(`${SECURITY}.authenticator.DefaultKafkaPrincipalBuilder`) },
   },
   {
     names: ['sasl.jaas.config'],
@@ -121,17 +105,11 @@ export const kafkaOnlySecurity: readonly KafkaOnly[] = [
     why: 'this setting configures the broker as a SASL client, but Chronik nodes authenticate each other with the cluster secret',
   },
   {
-    names: [
-      'sasl.oauthbearer.allow.unverified.audience',
-      'sasl.oauthbearer.allow.unverified.issuer',
-    ],
+    names: ['sasl.oauthbearer.allow.unverified.audience', 'sasl.oauthbearer.allow.unverified.issuer'],
     why: "a token's audience and issuer are verified if sasl.oauthbearer.expected.audience and sasl.oauthbearer.expected.issuer are set",
     only: 'true',
   },
-  {
-    names: ['sasl.oauthbearer.scope.claim.name'],
-    why: 'ACLs decide by the user name and not by scopes, as in Kafka',
-  },
+  { names: ['sasl.oauthbearer.scope.claim.name'], why: 'ACLs decide by the user name and not by scopes, as in Kafka' },
   {
     names: ['max.connections.per.ip.overrides'],
     why: 'max.connections.per.ip applies to every address; limit single addresses with a connection quota or a firewall',

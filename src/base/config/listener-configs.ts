@@ -28,8 +28,7 @@ export function listenerConfigName(name: string): ListenerConfigName | undefined
   if (!Object.hasOwn(ofListeners, config)) return undefined
   if (mechanism === undefined) return { listener, config }
   const applies =
-    config === 'connections.max.reauth.ms' ||
-    (mechanism === 'oauthbearer' && config.includes('sasl.oauthbearer.'))
+    config === 'connections.max.reauth.ms' || (mechanism === 'oauthbearer' && config.includes('sasl.oauthbearer.'))
   return applies ? { listener, mechanism, config } : undefined
 }
 
@@ -40,20 +39,12 @@ export function startConfigDefinition(name: string): AnyConfigDefinition | undef
 }
 
 /** The effective text for a listener; undefined where neither it nor the node has one. */
-export function listenerConfigText(
-  texts: ConfigTexts,
-  listener: string,
-  config: string,
-): string | undefined {
+export function listenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
   return ownListenerConfigText(texts, listener, config) ?? texts.get(config)
 }
 
 /** What is set for the listener alone. */
-export function ownListenerConfigText(
-  texts: ConfigTexts,
-  listener: string,
-  config: string,
-): string | undefined {
+export function ownListenerConfigText(texts: ConfigTexts, listener: string, config: string): string | undefined {
   return texts.get(`${PREFIX}${listener.toLowerCase()}.${config}`)
 }
 

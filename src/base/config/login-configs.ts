@@ -1,14 +1,7 @@
 // SASL authentication and delegation tokens, by Kafka's names (BrokerSecurityConfigs).
 
 import { isLoopback } from '../hosts.ts'
-import {
-  booleanConfig,
-  intConfig,
-  listConfig,
-  longConfig,
-  passwordConfig,
-  stringConfig,
-} from './definition.ts'
+import { booleanConfig, intConfig, listConfig, longConfig, passwordConfig, stringConfig } from './definition.ts'
 
 const positive = (ms: number): string | undefined => (ms > 0 ? undefined : 'give 1 or more')
 
@@ -21,9 +14,7 @@ function keysUrlProblem(url: string): string | undefined {
   if (username !== '' || password !== '')
     return `leave out the user and the password; for a bearer token, set ${JWKS_ACCESS.tokenFile}`
   const isSafe = protocol === 'https:' || isLoopback(hostname.replace(/^\[(.*)\]$/, '$1'))
-  return isSafe
-    ? undefined
-    : 'use https: over http, an attacker on the network could substitute the keys'
+  return isSafe ? undefined : 'use https: over http, an attacker on the network could substitute the keys'
 }
 
 export const SASL_MECHANISMS = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
@@ -47,8 +38,7 @@ export const saslConfigs = {
   }),
   'sasl.server.max.receive.size': intConfig({
     default: 524_288,
-    documentation:
-      'The largest request that a client may send before it has authenticated, in bytes.',
+    documentation: 'The largest request that a client may send before it has authenticated, in bytes.',
   }),
   'connection.failed.authentication.delay.ms': intConfig({
     default: 100,
@@ -106,8 +96,7 @@ export const saslConfigs = {
   }),
   'sasl.oauthbearer.expected.issuer': stringConfig({
     default: '',
-    documentation:
-      'The issuer (`iss`) that a token must have. If no issuer is set, tokens of any issuer are accepted.',
+    documentation: 'The issuer (`iss`) that a token must have. If no issuer is set, tokens of any issuer are accepted.',
   }),
   'sasl.oauthbearer.expected.audience': listConfig({
     default: [],
@@ -163,9 +152,7 @@ export const loginConfigs = {
       'The topic to which the node also writes its audit log, as JSON: who changed what, and who was denied. If no topic ' +
       'is set, the audit log is not written to a topic.',
     refuse: (name) =>
-      /^[\w.-]{0,249}$/.test(name) && !/^\.{1,2}$/.test(name)
-        ? undefined
-        : 'it is not a valid topic name',
+      /^[\w.-]{0,249}$/.test(name) && !/^\.{1,2}$/.test(name) ? undefined : 'it is not a valid topic name',
   }),
   'chronik.users.max': intConfig({
     default: 100_000,

@@ -2,13 +2,7 @@
 // leaves them to its plugins.
 
 import { isObjectName } from '../object-name.ts'
-import {
-  booleanConfig,
-  type ConfigValues,
-  enumConfig,
-  passwordConfig,
-  stringConfig,
-} from './definition.ts'
+import { booleanConfig, type ConfigValues, enumConfig, passwordConfig, stringConfig } from './definition.ts'
 
 const absolutePath = (path: string): string | undefined =>
   path === '' || path.startsWith('/') ? undefined : 'give an absolute path'
@@ -30,9 +24,7 @@ function webAddressProblem(text: string, example: string): string | undefined {
   if (text === '') return undefined
   const url = URL.canParse(text) ? new URL(text) : undefined
   const isWeb = url?.protocol === 'https:' || url?.protocol === 'http:'
-  return isWeb && `${url.username}${url.password}${url.search}` === ''
-    ? undefined
-    : `give ${example}`
+  return isWeb && `${url.username}${url.password}${url.search}` === '' ? undefined : `give ${example}`
 }
 
 const endpointProblem = (address: string): string | undefined =>
@@ -73,9 +65,7 @@ export const objectStoreConfigs = {
       'The access key id of static credentials. The S3 credentials need permission to list the bucket, and to get, put and ' +
       'delete its objects.',
   }),
-  'chronik.s3.secret.access.key': passwordConfig({
-    documentation: 'The secret access key of static credentials.',
-  }),
+  'chronik.s3.secret.access.key': passwordConfig({ documentation: 'The secret access key of static credentials.' }),
   'chronik.s3.credentials.file': stringConfig({
     default: '',
     documentation:
@@ -105,9 +95,7 @@ export const objectStoreConfigs = {
       'The IAM role to assume with a web identity token (IRSA on EKS), instead of static credentials. The temporary credentials are ' +
       'renewed before they expire.',
     refuse: (arn) =>
-      /^(arn:\S+)?$/.test(arn)
-        ? undefined
-        : 'give an ARN such as arn:aws:iam::123456789012:role/chronik',
+      /^(arn:\S+)?$/.test(arn) ? undefined : 'give an ARN such as arn:aws:iam::123456789012:role/chronik',
   }),
   'chronik.s3.web.identity.token.file': stringConfig({
     default: '/var/run/secrets/eks.amazonaws.com/serviceaccount/token',
@@ -152,8 +140,7 @@ export const objectStoreConfigs = {
   }),
   'chronik.s3.encryption.key.id': stringConfig({
     default: '',
-    documentation:
-      'The KMS key for SSE-KMS. If no KMS key is set, the AWS managed key for S3 is used.',
+    documentation: 'The KMS key for SSE-KMS. If no KMS key is set, the AWS managed key for S3 is used.',
     refuse: (key) => (/^[\w:/-]*$/.test(key) ? undefined : 'give the id or ARN of a KMS key'),
   }),
   'chronik.s3.storage.class': stringConfig({
@@ -196,11 +183,7 @@ export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): s
   if (isFixed !== isSet('chronik.s3.secret.access.key')) {
     return 'chronik.s3.access.key.id and chronik.s3.secret.access.key belong together: set both'
   }
-  const fromElsewhere = [
-    'chronik.s3.credentials.file',
-    'chronik.s3.credentials.url',
-    'chronik.s3.role.arn',
-  ] as const
+  const fromElsewhere = ['chronik.s3.credentials.file', 'chronik.s3.credentials.url', 'chronik.s3.role.arn'] as const
   const sources = (isFixed ? 1 : 0) + fromElsewhere.filter(isSet).length
   if (sources !== 1) {
     return (
@@ -211,9 +194,7 @@ export function objectStoreProblem(texts: ReadonlyMap<string, string | null>): s
   if (isSet('chronik.s3.credentials.token.file') && !isSet('chronik.s3.credentials.url')) {
     return 'chronik.s3.credentials.token.file has no effect without chronik.s3.credentials.url'
   }
-  const ofRole = (['chronik.s3.web.identity.token.file', 'chronik.s3.sts.endpoint'] as const).find(
-    isSet,
-  )
+  const ofRole = (['chronik.s3.web.identity.token.file', 'chronik.s3.sts.endpoint'] as const).find(isSet)
   if (ofRole !== undefined && !isSet('chronik.s3.role.arn')) {
     return `${ofRole} has no effect without chronik.s3.role.arn`
   }

@@ -5,9 +5,7 @@ import { HIDDEN, shownValue } from '../redaction.ts'
 import { amountIn } from './amount.ts'
 import { type AnyConfigDefinition, type ConfigValue, LONG_MAX } from './definition.ts'
 
-export type Parsed<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly message: string }
+export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly message: string }
 
 /**
  * Parses and validates. `honoured` (the default) also refuses values that are valid in Kafka and not honoured here;
@@ -21,17 +19,13 @@ export function parseConfig(
 ): Parsed<ConfigValue> {
   const parsed = parseValue(definition, text.trim())
   const shown = (): string => (definition.type === 'password' ? HIDDEN : shownValue(text))
-  if (!parsed.ok)
-    return invalid(name, shown(), parsed.message ?? wholeNumber(name, definition, text))
+  if (!parsed.ok) return invalid(name, shown(), parsed.message ?? wholeNumber(name, definition, text))
   const outside = outsideOf(definition, parsed.value)
   if (outside !== undefined) return invalid(name, shown(), outside)
   if (options.honoured) {
     const refused = definition.refuse(parsed.value)
     if (refused !== undefined) {
-      return {
-        ok: false,
-        message: `Value ${shown()} of configuration ${name} is refused: ${refused}`,
-      }
+      return { ok: false, message: `Value ${shown()} of configuration ${name} is refused: ${refused}` }
     }
   }
   return parsed
@@ -47,9 +41,7 @@ function invalid(name: string, text: string, why: string): { ok: false; message:
 }
 
 /** Without a message: it is no whole number. */
-type Attempt =
-  | { readonly ok: true; readonly value: ConfigValue }
-  | { readonly ok: false; readonly message?: string }
+type Attempt = { readonly ok: true; readonly value: ConfigValue } | { readonly ok: false; readonly message?: string }
 
 function parseValue(definition: AnyConfigDefinition, text: string): Attempt {
   switch (definition.type) {
@@ -107,9 +99,7 @@ function outsideOf(definition: AnyConfigDefinition, value: ConfigValue): string 
     return values.includes(value) ? undefined : `String must be one of: ${choices}`
   }
   if (typeof value === 'object') {
-    return value.every((item) => values.includes(item))
-      ? undefined
-      : `Each element must be one of: ${choices}`
+    return value.every((item) => values.includes(item)) ? undefined : `Each element must be one of: ${choices}`
   }
   return undefined
 }

@@ -28,13 +28,11 @@ export const quotaConfigs = {
   'chronik.acls.max': intConfig({
     default: 100_000,
     min: 1,
-    documentation:
-      'The maximum number of ACLs in the cluster. Every node keeps all ACLs in memory.',
+    documentation: 'The maximum number of ACLs in the cluster. Every node keeps all ACLs in memory.',
   }),
   'chronik.quotas.max': intConfig({
     default: 100_000,
     min: 1,
-    documentation:
-      'The maximum number of quota entities (users, client ids and IP addresses) in the cluster.',
+    documentation: 'The maximum number of quota entities (users, client ids and IP addresses) in the cluster.',
   }),
 }

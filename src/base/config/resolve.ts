@@ -66,9 +66,7 @@ export interface DescribedConfig extends ShownConfig {
 
 /** The values in force for a topic. Costs a walk over the whole table: keep the result until a layer changes. */
 export function resolveTopicConfigs(layers: ConfigLayers): TopicConfigs {
-  return valuesOf(topicConfigs, (name, definition) =>
-    topicChain(name, definition, layers),
-  ) as TopicConfigs
+  return valuesOf(topicConfigs, (name, definition) => topicChain(name, definition, layers)) as TopicConfigs
 }
 
 /** As `resolveTopicConfigs`, from what is in force for topics that set nothing: costs as much as the topic sets. */
@@ -104,9 +102,7 @@ export function describeGroupConfigs(
 
 /** The values in force for this broker. */
 export function resolveBrokerConfigs(layers: ConfigLayers): BrokerConfigs {
-  return valuesOf(brokerConfigs, (name, definition) =>
-    brokerChain(name, definition, layers),
-  ) as BrokerConfigs
+  return valuesOf(brokerConfigs, (name, definition) => brokerChain(name, definition, layers)) as BrokerConfigs
 }
 
 const NOT_IN_KAFKA = /^(?:chronik|confluent)\./
@@ -115,10 +111,7 @@ const NOT_IN_KAFKA = /^(?:chronik|confluent)\./
  * `names` undefined: all, but for those that Kafka lacks and the topic does not set: tools create topics elsewhere with what
  * they see, and Kafka refuses names that it does not know. Unknown names are left out, as Kafka does.
  */
-export function describeTopicConfigs(
-  layers: ConfigLayers,
-  names?: readonly string[],
-): DescribedConfig[] {
+export function describeTopicConfigs(layers: ConfigLayers, names?: readonly string[]): DescribedConfig[] {
   const isShown = (name: string): boolean =>
     names !== undefined || !NOT_IN_KAFKA.test(name) || layers.topic?.has(name) === true
   return selected(topicConfigs, names)
@@ -130,10 +123,7 @@ export function describeTopicConfigs(
 }
 
 /** `names` undefined: all. Unknown names are left out, as Kafka does. */
-export function describeBrokerConfigs(
-  layers: ConfigLayers,
-  names?: readonly string[],
-): DescribedConfig[] {
+export function describeBrokerConfigs(layers: ConfigLayers, names?: readonly string[]): DescribedConfig[] {
   const table: Record<string, AnyConfigDefinition> = { ...allBrokerConfigs }
   for (const name of layers.staticBroker.keys()) {
     const definition = listenerConfigName(name) && startConfigDefinition(name)
@@ -147,19 +137,11 @@ export function describeBrokerConfigs(
 
 type ChainEntry = SourcedConfig & { readonly scale: number }
 
-function topicChain(
-  name: string,
-  definition: AnyConfigDefinition,
-  layers: ConfigLayers,
-): ChainEntry[] {
+function topicChain(name: string, definition: AnyConfigDefinition, layers: ConfigLayers): ChainEntry[] {
   return inheritingChain('topic', name, definition, layers)
 }
 
-function groupChain(
-  name: string,
-  definition: AnyConfigDefinition,
-  layers: ConfigLayers,
-): ChainEntry[] {
+function groupChain(name: string, definition: AnyConfigDefinition, layers: ConfigLayers): ChainEntry[] {
   return inheritingChain('group', name, definition, layers)
 }
 
@@ -185,11 +167,7 @@ function inheritingChain(
   return chain
 }
 
-function brokerChain(
-  name: string,
-  definition: AnyConfigDefinition,
-  layers: ConfigLayers,
-): ChainEntry[] {
+function brokerChain(name: string, definition: AnyConfigDefinition, layers: ConfigLayers): ChainEntry[] {
   const chain = brokerLayers({ name, scale: 1 }, layers)
   const value = definition.defaultText
   chain.push({ name, value, source: ConfigSource.default, scale: 1 })
@@ -223,11 +201,7 @@ function described(
     source: inForce.source,
     definition,
     readOnly,
-    synonyms: chain.map((entry) => ({
-      name: entry.name,
-      value: isSecret ? null : entry.value,
-      source: entry.source,
-    })),
+    synonyms: chain.map((entry) => ({ name: entry.name, value: isSecret ? null : entry.value, source: entry.source })),
   }
 }
 
@@ -256,10 +230,7 @@ function valuesOf(
   return { ...values }
 }
 
-function selected(
-  table: ConfigTable,
-  names: readonly string[] | undefined,
-): [string, AnyConfigDefinition][] {
+function selected(table: ConfigTable, names: readonly string[] | undefined): [string, AnyConfigDefinition][] {
   const entries = Object.entries(table)
   if (names === undefined) return entries
   const wanted = new Set(names)

@@ -23,9 +23,7 @@ export const schemaRegistryConfigs = {
       'The replication factor of __chronik_schemas. The config applies only when that topic is created. With -1, it is derived ' +
       'from the size of the cluster, as for offsets.topic.replication.factor.',
     refuse: (value) =>
-      value === 0
-        ? 'give a positive replication factor, or -1 to derive it from the cluster size'
-        : undefined,
+      value === 0 ? 'give a positive replication factor, or -1 to derive it from the cluster size' : undefined,
   }),
   'chronik.schema.registry.bytes.max': longConfig({
     default: 256 * MIB,

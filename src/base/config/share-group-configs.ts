@@ -24,8 +24,7 @@ export const shareGroupConfigs = {
   'errors.deadletterqueue.auto.create.topics.enable': booleanConfig({
     default: false,
     dynamic: 'cluster-wide',
-    documentation:
-      "Whether a share group's dead-letter topic is created automatically if it does not exist.",
+    documentation: "Whether a share group's dead-letter topic is created automatically if it does not exist.",
   }),
   'errors.deadletterqueue.topic.name.prefix': stringConfig({
     default: 'dlq.',

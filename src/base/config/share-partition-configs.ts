@@ -38,8 +38,7 @@ export const sharePartitionConfigs = {
   'chronik.share.read.cache.bytes': intConfig({
     default: 64 * 1024 * 1024,
     min: 1024 * 1024,
-    documentation:
-      'The maximum size of the records that this node has read for share groups and not yet delivered.',
+    documentation: 'The maximum size of the records that this node has read for share groups and not yet delivered.',
   }),
   'share.coordinator.write.timeout.ms': intConfig({
     default: 5000,

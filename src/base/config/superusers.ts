@@ -1,9 +1,7 @@
 // Principals as configs and access rules write them: `User:alice`, and several of them with semicolons, since names have commas.
 
 export function principalProblem(principal: string): string | undefined {
-  return /^[^:]+:./su.test(principal)
-    ? undefined
-    : `a principal is written as User:name, not as "${principal}"`
+  return /^[^:]+:./su.test(principal) ? undefined : `a principal is written as User:name, not as "${principal}"`
 }
 
 /** Of `super.users`. */

@@ -7,7 +7,6 @@ export const tierCopyingConfigs = {
     default: LONG_MAX,
     min: 1,
     dynamic: 'cluster-wide',
-    documentation:
-      'The maximum rate, in bytes per second, at which the node uploads segments to tiered storage.',
+    documentation: 'The maximum rate, in bytes per second, at which the node uploads segments to tiered storage.',
   }),
 }

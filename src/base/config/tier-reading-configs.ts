@@ -24,14 +24,12 @@ export const tierReadingConfigs = {
     default: 10,
     min: 1,
     dynamic: 'cluster-wide',
-    documentation:
-      'The maximum number of concurrent requests to the object store for tiered reads on this node.',
+    documentation: 'The maximum number of concurrent requests to the object store for tiered reads on this node.',
   }),
   'chronik.object.cache.bytes': longConfig({
     default: 1024 * MIB,
     min: 0,
-    documentation:
-      'The maximum size of the disk cache for tiered reads. The cache shrinks when disk space is low.',
+    documentation: 'The maximum size of the disk cache for tiered reads. The cache shrinks when disk space is low.',
   }),
   'chronik.object.cache.memory.bytes': longConfig({
     default: 64 * MIB,

@@ -2,10 +2,7 @@
 
 import type { TopicConfigs } from './topic-configs.ts'
 
-type Retention = Pick<
-  TopicConfigs,
-  'retention.ms' | 'retention.bytes' | 'local.retention.ms' | 'local.retention.bytes'
->
+type Retention = Pick<TopicConfigs, 'retention.ms' | 'retention.bytes' | 'local.retention.ms' | 'local.retention.bytes'>
 
 /** Configs of a topic that may speak against each other where it is tiered. */
 export const TIERING_CONFIGS: ReadonlySet<string> = new Set([
@@ -18,10 +15,7 @@ export const TIERING_CONFIGS: ReadonlySet<string> = new Set([
  * How much of a tiered topic each replica keeps on its own disk: never more than is kept at all, also where a default of the brokers
  * changed since it was set. Negative: no limit.
  */
-export function localRetentionOf(config: Retention): {
-  readonly ms: number
-  readonly bytes: number
-} {
+export function localRetentionOf(config: Retention): { readonly ms: number; readonly bytes: number } {
   return {
     ms: smaller(config['local.retention.ms'], config['retention.ms']),
     bytes: smaller(config['local.retention.bytes'], config['retention.bytes']),

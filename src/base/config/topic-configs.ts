@@ -82,8 +82,7 @@ export const topicConfigs = {
     documentation:
       'The maximum time before the file of a deleted segment is removed. Chronik removes the segment file as soon as the ' +
       'deletion is durable.',
-    refuse: (delayMs) =>
-      delayMs <= 60_000 ? undefined : 'files of deleted segments are removed immediately',
+    refuse: (delayMs) => (delayMs <= 60_000 ? undefined : 'files of deleted segments are removed immediately'),
   }),
   // Whatever the two allow, no record waits: they bound the loss, and nothing is lost.
   'flush.messages': longConfig({
@@ -135,10 +134,7 @@ export const topicConfigs = {
     max: DECOMPRESSED_BYTES_MAX,
     synonyms: ['max.decompressed.message.bytes'],
     documentation: 'The maximum size of a record after decompression.',
-    refuse: onlyDefault(
-      DECOMPRESSED_BYTES_MAX,
-      'the size of a decompressed batch has a fixed limit',
-    ),
+    refuse: onlyDefault(DECOMPRESSED_BYTES_MAX, 'the size of a decompressed batch has a fixed limit'),
   }),
   'max.message.bytes': intConfig({
     default: 1_048_588,
@@ -210,8 +206,7 @@ export const topicConfigs = {
   }),
   'remote.log.copy.disable': booleanConfig({
     default: false,
-    documentation:
-      'Stops uploads of a tiered topic. Records that are already tiered stay readable.',
+    documentation: 'Stops uploads of a tiered topic. Records that are already tiered stay readable.',
   }),
   'remote.log.delete.on.disable': booleanConfig({
     default: false,
@@ -260,8 +255,7 @@ export const topicConfigs = {
     default: 0,
     min: 0,
     synonyms: ['log.roll.jitter.ms', { name: 'log.roll.jitter.hours', scale: HOURS }],
-    documentation:
-      'The maximum random time subtracted from segment.ms, so that segments do not all roll at once.',
+    documentation: 'The maximum random time subtracted from segment.ms, so that segments do not all roll at once.',
     refuse: onlyDefault(0, 'rolling a segment causes no burst of work, so jitter is not needed'),
   }),
   'segment.ms': longConfig({
@@ -305,16 +299,12 @@ export type TopicConfigs = ConfigValues<typeof topicConfigs>
 export type TopicConfigName = keyof typeof topicConfigs
 
 /** A restore fills the topic, and nobody else writes to it. */
-export const isRestoring = (config: Pick<TopicConfigs, 'chronik.restoring'>): boolean =>
-  config['chronik.restoring']
+export const isRestoring = (config: Pick<TopicConfigs, 'chronik.restoring'>): boolean => config['chronik.restoring']
 
 /**
  * How many replicas have to be in sync for acks=all. As in Kafka, more than there are is asked of nobody: a topic with one replica takes
  * writes also where its configs were made for three.
  */
-export function minInSyncOf(
-  config: Pick<TopicConfigs, 'min.insync.replicas'>,
-  replicas: number,
-): number {
+export function minInSyncOf(config: Pick<TopicConfigs, 'min.insync.replicas'>, replicas: number): number {
   return Math.min(config['min.insync.replicas'], replicas)
 }

@@ -2,11 +2,7 @@
 
 import { allBrokerConfigs } from './broker-configs.ts'
 import type { AnyConfigDefinition, ConfigTable } from './definition.ts'
-import {
-  groupDefaultConfigs,
-  type GroupDefaultName,
-  groupDefaultsProblem,
-} from './group-default-configs.ts'
+import { groupDefaultConfigs, type GroupDefaultName, groupDefaultsProblem } from './group-default-configs.ts'
 import { findKafkaOnly } from './kafka-configs.ts'
 import { startConfigDefinition } from './listener-configs.ts'
 import { objectStoreProblem } from './object-store-configs.ts'
@@ -19,10 +15,7 @@ export function validateTopicConfigs(
   options?: { readonly honoured: boolean },
 ): string | undefined {
   const all = [...texts]
-  return (
-    validate((name) => definitionOf(topicConfigs, name), 'topic', all, options) ??
-    lagProblem(new Map(all))
-  )
+  return validate((name) => definitionOf(topicConfigs, name), 'topic', all, options) ?? lagProblem(new Map(all))
 }
 
 /** As Kafka's LogConfig; `texts`: all that the topic would have. */
@@ -44,9 +37,7 @@ export function validateBrokerConfigs(
   return (
     validate(startConfigDefinition, 'broker', all) ??
     objectStoreProblem(given) ??
-    groupDefaultsProblem((name) =>
-      Number(given.get(name) ?? inherited?.[name] ?? groupDefaultConfigs[name].default),
-    )
+    groupDefaultsProblem((name) => Number(given.get(name) ?? inherited?.[name] ?? groupDefaultConfigs[name].default))
   )
 }
 

@@ -8,11 +8,7 @@ const page = (metrics: Metrics): string => [...textFormat(metrics, 1)].join('')
 
 test('a page names help and type once, and escapes what would end a text', () => {
   const metrics = new Metrics()
-  const asked = metrics.counters({
-    name: 'test_asked_total',
-    help: 'Back\\slash and\nline',
-    labels: ['who', 'what'],
-  })
+  const asked = metrics.counters({ name: 'test_asked_total', help: 'Back\\slash and\nline', labels: ['who', 'what'] })
   asked.of('a "b"\\\n', 'x').add()
   asked.of('c', 'x').add(2)
   asked.of('c', 'x').add(0.5)

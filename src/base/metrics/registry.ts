@@ -162,10 +162,7 @@ export class Metrics {
   }
 
   /** What a histogram has observed so far, over all its series or those with these labels; undefined where there are none. */
-  observations(
-    name: string,
-    where: Readonly<Record<string, string>> = {},
-  ): Observations | undefined {
+  observations(name: string, where: Readonly<Record<string, string>> = {}): Observations | undefined {
     let all: Observations | undefined
     for (const { value } of this.#find(name, where)) {
       assert(value instanceof Observations, () => `${name} is no histogram`)
@@ -201,10 +198,7 @@ export class Metrics {
   #declare(family: Family): void {
     const { name, type, labels } = family
     assert(NAME.test(name), () => `${name} is no name for a metric`)
-    assert(
-      name.endsWith('_total') === (type === 'counter'),
-      () => `${name}: counters end with _total`,
-    )
+    assert(name.endsWith('_total') === (type === 'counter'), () => `${name}: counters end with _total`)
     assert(
       labels.every((label) => LABEL.test(label) && label !== 'le'),
       () => `${name}: labels`,

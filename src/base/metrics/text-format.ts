@@ -12,11 +12,7 @@ const PAUSE = ''
 export type SeriesFilter = (label: string, value: string) => boolean
 
 /** Pieces of whole lines and not much more than `characters`; all together are the page; some may be empty. */
-export function* textFormat(
-  metrics: Metrics,
-  characters: number,
-  shows?: SeriesFilter,
-): Iterable<string> {
+export function* textFormat(metrics: Metrics, characters: number, shows?: SeriesFilter): Iterable<string> {
   let piece = ''
   for (const family of metrics.families()) {
     for (const lines of familyLines(family, shows)) {
@@ -48,8 +44,7 @@ export function* familyLines(
     const { labels, value } = series
     // Most APIs are never used, and a histogram has many lines.
     if (labels.length > 0 && typeof value !== 'number' && value.count === 0) continue
-    if (shows !== undefined && !labels.every((label, i) => shows(family.labels[i]!, label)))
-      continue
+    if (shows !== undefined && !labels.every((label, i) => shows(family.labels[i]!, label))) continue
     if (!begun) yield `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`
     begun = true
     const pairs = labels
@@ -63,12 +58,10 @@ export function* familyLines(
 
 /** Applies a filter to a line that is rendered already. */
 export function isShown(line: string, shows: SeriesFilter): boolean {
-  return [...line.matchAll(/[{,](\w+)="((?:[^"\\]|\\.)*)"/g)].every(
-    ([, label = '', escaped = '']) => {
-      const value = escaped.replaceAll(/\\(.)/g, (_, one: string) => (one === 'n' ? '\n' : one))
-      return shows(label, value)
-    },
-  )
+  return [...line.matchAll(/[{,](\w+)="((?:[^"\\]|\\.)*)"/g)].every(([, label = '', escaped = '']) => {
+    const value = escaped.replaceAll(/\\(.)/g, (_, one: string) => (one === 'n' ? '\n' : one))
+    return shows(label, value)
+  })
 }
 
 function histogramLines(name: string, pairs: string, observed: Observations): string {

@@ -3,10 +3,7 @@
 import { APIS } from '../../protocol/apis.ts'
 import { AclOperation } from '../../security/rights.ts'
 import { served } from '../dispatcher.ts'
-import {
-  ConsumerGroupDescribeHandler,
-  ConsumerGroupHeartbeatHandler,
-} from '../handlers/consumer-groups.ts'
+import { ConsumerGroupDescribeHandler, ConsumerGroupHeartbeatHandler } from '../handlers/consumer-groups.ts'
 import { TxnOffsetCommitHandler } from '../handlers/txn-offset-commit.ts'
 import type { Services } from '../services.ts'
 
@@ -17,15 +14,11 @@ export function consumerGroupApis(services: Services) {
     TxnOffsetCommit: served(APIS.TxnOffsetCommit, new TxnOffsetCommitHandler(services), {
       each: { transactionalId: [write], group: [read], topic: [read] },
     }),
-    ConsumerGroupHeartbeat: served(
-      APIS.ConsumerGroupHeartbeat,
-      new ConsumerGroupHeartbeatHandler(services),
-      { each: { group: [read], topic: [describe] } },
-    ),
-    ConsumerGroupDescribe: served(
-      APIS.ConsumerGroupDescribe,
-      new ConsumerGroupDescribeHandler(services),
-      { each: { group: [describe], topic: [describe] } },
-    ),
+    ConsumerGroupHeartbeat: served(APIS.ConsumerGroupHeartbeat, new ConsumerGroupHeartbeatHandler(services), {
+      each: { group: [read], topic: [describe] },
+    }),
+    ConsumerGroupDescribe: served(APIS.ConsumerGroupDescribe, new ConsumerGroupDescribeHandler(services), {
+      each: { group: [describe], topic: [describe] },
+    }),
   }
 }

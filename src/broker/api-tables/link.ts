@@ -1,12 +1,7 @@
 // The handlers of `chronik link`. A link may write anything that was in a log, so it needs an ACL on the whole cluster.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import {
-  alterLinksApi,
-  commitLinkedOffsets,
-  describeLinksApi,
-  writeLinked,
-} from '../../protocol/messages/link.ts'
+import { alterLinksApi, commitLinkedOffsets, describeLinksApi, writeLinked } from '../../protocol/messages/link.ts'
 import { AclOperation } from '../../security/rights.ts'
 import { served, type ServedApi } from '../dispatcher.ts'
 import { inRounds } from '../group-metadata.ts'
@@ -18,13 +13,9 @@ import type { Services } from '../services.ts'
 
 export function linkApis(services: Services): readonly ServedApi[] {
   const alter = { request: AclOperation.alter }
-  const catchUp = inRounds(
-    async () => (await services.controller.catchUp()).errorCode === ErrorCode.NONE,
-  )
+  const catchUp = inRounds(async () => (await services.controller.catchUp()).errorCode === ErrorCode.NONE)
   return [
-    served(describeLinksApi, describeLinksHandler(services, catchUp), {
-      request: AclOperation.describe,
-    }),
+    served(describeLinksApi, describeLinksHandler(services, catchUp), { request: AclOperation.describe }),
     served(alterLinksApi, alterLinksHandler(services), alter),
     served(writeLinked, writeLinkedHandler(services, catchUp), alter),
     served(commitLinkedOffsets, new CommitLinkedOffsetsHandler(services, catchUp), alter),

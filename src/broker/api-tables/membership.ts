@@ -13,11 +13,7 @@ import type { Services } from '../services.ts'
 export function membershipApis(services: Services) {
   const alter = { request: AclOperation.alter }
   return {
-    AlterReplicaLogDirs: served(
-      APIS.AlterReplicaLogDirs,
-      new AlterReplicaLogDirsHandler(services),
-      alter,
-    ),
+    AlterReplicaLogDirs: served(APIS.AlterReplicaLogDirs, new AlterReplicaLogDirsHandler(services), alter),
     AlterPartitionReassignments: served(
       APIS.AlterPartitionReassignments,
       new AlterPartitionReassignmentsHandler(services),

@@ -14,36 +14,20 @@ const { read, describe, delete: remove } = AclOperation
 
 export function shareGroupApis(services: Services) {
   return {
-    ShareGroupHeartbeat: served(
-      APIS.ShareGroupHeartbeat,
-      new ShareGroupHeartbeatHandler(services),
-      {
-        each: { group: [read], topic: [describe] },
-      },
-    ),
+    ShareGroupHeartbeat: served(APIS.ShareGroupHeartbeat, new ShareGroupHeartbeatHandler(services), {
+      each: { group: [read], topic: [describe] },
+    }),
     ShareGroupDescribe: served(APIS.ShareGroupDescribe, new ShareGroupDescribeHandler(services), {
       each: { group: [describe] },
     }),
-    DescribeShareGroupOffsets: served(
-      APIS.DescribeShareGroupOffsets,
-      new DescribeShareGroupOffsetsHandler(services),
-      {
-        each: { group: [describe], topic: [describe] },
-      },
-    ),
-    AlterShareGroupOffsets: served(
-      APIS.AlterShareGroupOffsets,
-      new AlterShareGroupOffsetsHandler(services),
-      {
-        each: { group: [read], topic: [read] },
-      },
-    ),
-    DeleteShareGroupOffsets: served(
-      APIS.DeleteShareGroupOffsets,
-      new DeleteShareGroupOffsetsHandler(services),
-      {
-        each: { group: [remove], topic: [read] },
-      },
-    ),
+    DescribeShareGroupOffsets: served(APIS.DescribeShareGroupOffsets, new DescribeShareGroupOffsetsHandler(services), {
+      each: { group: [describe], topic: [describe] },
+    }),
+    AlterShareGroupOffsets: served(APIS.AlterShareGroupOffsets, new AlterShareGroupOffsetsHandler(services), {
+      each: { group: [read], topic: [read] },
+    }),
+    DeleteShareGroupOffsets: served(APIS.DeleteShareGroupOffsets, new DeleteShareGroupOffsetsHandler(services), {
+      each: { group: [remove], topic: [read] },
+    }),
   }
 }

@@ -21,17 +21,13 @@ export function transactionApis(services: Services) {
     AddOffsetsToTxn: served(APIS.AddOffsetsToTxn, new AddOffsetsToTxnHandler(services), {
       each: { transactionalId: [write], group: [read] },
     }),
-    EndTxn: served(APIS.EndTxn, new EndTxnHandler(services), {
-      each: { transactionalId: [write] },
-    }),
+    EndTxn: served(APIS.EndTxn, new EndTxnHandler(services), { each: { transactionalId: [write] } }),
     WriteTxnMarkers: served(APIS.WriteTxnMarkers, new WriteTxnMarkersHandler(services), {
       each: { cluster: [alter, clusterAction] },
     }),
-    DescribeTransactions: served(
-      APIS.DescribeTransactions,
-      new DescribeTransactionsHandler(services),
-      { each: { transactionalId: [describe], topic: [describe] } },
-    ),
+    DescribeTransactions: served(APIS.DescribeTransactions, new DescribeTransactionsHandler(services), {
+      each: { transactionalId: [describe], topic: [describe] },
+    }),
     ListTransactions: served(APIS.ListTransactions, new ListTransactionsHandler(services), {
       each: { transactionalId: [describe] },
     }),

@@ -199,9 +199,7 @@ test('a peer that does not read is not read from', async (t) => {
     return read(request)
   }
   client.pause()
-  const answers = Array.from({ length: 60 }, () =>
-    client.send(APIS.Fetch, 11, fetchRequest('topic', 0)),
-  )
+  const answers = Array.from({ length: 60 }, () => client.send(APIS.Fetch, 11, fetchRequest('topic', 0)))
   await pause(100)
   // Some answers fit the buffers of the two kernels, which take a few MB.
   assert.ok(reads < 20, `${reads} of 60 requests were worked on`)
@@ -231,15 +229,11 @@ test('memory that records lie in is given back once they have left, and not befo
     return { ...stored, chunks, release }
   }
   client.pause()
-  const answers = Array.from({ length: 20 }, () =>
-    client.send(APIS.Fetch, 11, fetchRequest('topic', 0)),
-  )
+  const answers = Array.from({ length: 20 }, () => client.send(APIS.Fetch, 11, fetchRequest('topic', 0)))
   await pause(100)
   assert.ok(lent > 0)
   client.resume()
-  const whole = Buffer.concat(
-    read({ from: log.logStart, below: log.highWatermark, maxBytes: 1 }).chunks,
-  )
+  const whole = Buffer.concat(read({ from: log.logStart, below: log.highWatermark, maxBytes: 1 }).chunks)
   for (const { responses } of await Promise.all(answers)) {
     assert.ok(whole.equals(responses[0]!.partitions[0]!.records!))
   }
@@ -248,9 +242,7 @@ test('memory that records lie in is given back once they have left, and not befo
 })
 
 test('connections are bounded, and idle ones are closed', async (t) => {
-  const rig = await rigFor(t, {
-    configs: { 'max.connections': '3', 'connections.max.idle.ms': '200' },
-  })
+  const rig = await rigFor(t, { configs: { 'max.connections': '3', 'connections.max.idle.ms': '200' } })
   const first = await rig.connect()
   const others = [await rig.connect(), await rig.connect()]
   assert.equal((await versions(first)).errorCode, 0)
@@ -280,10 +272,7 @@ test('the bounds on connections may change while the node runs', async (t) => {
   const allow = async (name: string, value: string) => {
     const configs = [{ name, configOperation: 0, value }]
     const resources = [{ resourceType: 4, resourceName: '', configs }]
-    const { responses } = await first.send(APIS.IncrementalAlterConfigs, 1, {
-      resources,
-      validateOnly: false,
-    })
+    const { responses } = await first.send(APIS.IncrementalAlterConfigs, 1, { resources, validateOnly: false })
     assert.deepEqual([responses[0]?.errorCode, responses[0]?.errorMessage], [0, null])
   }
   for (const name of ['max.connections', 'max.connections.per.ip']) {
@@ -328,9 +317,7 @@ test('half a frame costs little, and its other half completes it', async (t) => 
 })
 
 test('a request that fails unexpectedly is told and logged, and the connection goes on', async (t) => {
-  const rig = await rigFor(t, {
-    groups: { heartbeat: () => Promise.reject(new TypeError('a bug')) },
-  })
+  const rig = await rigFor(t, { groups: { heartbeat: () => Promise.reject(new TypeError('a bug')) } })
   const client = await rig.connect()
   const beat = { groupId: 'g', generationId: 1, memberId: 'm' }
   assert.equal((await client.send(APIS.Heartbeat, 4, beat)).errorCode, -1)

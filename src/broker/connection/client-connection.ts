@@ -179,10 +179,7 @@ export class ClientConnection {
   #pause(): void {
     this.#requests.awaitBudget(this.#pump)
     const isQueueing =
-      this.#intake !== 'serving' ||
-      this.#isMuted ||
-      this.#unaccepted !== undefined ||
-      this.#responses.isAtRequestLimit
+      this.#intake !== 'serving' || this.#isMuted || this.#unaccepted !== undefined || this.#responses.isAtRequestLimit
     this.#backpressure.pause(isQueueing ? 'queueing' : 'memory')
   }
 

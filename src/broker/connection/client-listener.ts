@@ -50,10 +50,7 @@ export interface ClientListenerOptions {
   /** Shared by the listeners of a node. */
   readonly counts: ConnectionCounts
   /** Asked for each new connection, since they may change while the node runs. */
-  readonly connectionLimits: () => {
-    readonly connectionsMax: number
-    readonly connectionsPerHostMax: number
-  }
+  readonly connectionLimits: () => { readonly connectionsMax: number; readonly connectionsPerHostMax: number }
   /** Absent: no quotas apply. */
   readonly quotas?: ClientQuotas
   /** Absent: they connect as fast as they like. */
@@ -124,10 +121,7 @@ export class ClientListener {
       const { peerCertificate: shown } = connection
       const principal = shown === undefined ? ANONYMOUS : encryption.principalOf(shown)
       if (principal !== undefined) return this.accept(connection, principal)
-      this.#distrust(
-        connection.remote.host,
-        'no rule of ssl.principal.mapping.rules matches its certificate',
-      )
+      this.#distrust(connection.remote.host, 'no rule of ssl.principal.mapping.rules matches its certificate')
       connection.destroy()
     }
     this.#listener = await network.listen(bind, accept, { tls: { ...encryption.tls, onRefused } })
@@ -239,10 +233,7 @@ export class ClientListener {
         continue
       }
       const { unauthenticatedSinceMs } = connection.session
-      if (
-        unauthenticatedSinceMs !== undefined &&
-        nowMs - unauthenticatedSinceMs > AUTHENTICATION_MS_MAX
-      ) {
+      if (unauthenticatedSinceMs !== undefined && nowMs - unauthenticatedSinceMs > AUTHENTICATION_MS_MAX) {
         connection.close()
         continue
       }
@@ -253,10 +244,7 @@ export class ClientListener {
       if (nowMs - arrivingSinceMs <= STALL_MS_MAX) continue
       quietLog.warn(
         'a connection was closed: the client stalled in the middle of a request while other requests were waiting',
-        {
-          client: connection.remoteHost,
-          listener: this.name,
-        },
+        { client: connection.remoteHost, listener: this.name },
       )
       connection.close()
     }

@@ -6,10 +6,7 @@ import type { Answer, RequestOrigin, RequestTaker, Started } from '../dispatcher
 import type { Login } from '../login/login.ts'
 import type { ClientConnectionOptions } from './connection-options.ts'
 
-export interface SessionHooks extends Pick<
-  RequestOrigin,
-  'onAccepted' | 'isMisrouted' | 'onKeyedProduce'
-> {
+export interface SessionHooks extends Pick<RequestOrigin, 'onAccepted' | 'isMisrouted' | 'onKeyedProduce'> {
   readonly onAuthenticationFailed: () => void
 }
 

@@ -15,9 +15,7 @@ import type { RigOptions } from '../testing/rig.ts'
 const HEADER = { correlationId: 1, clientId: 'c' }
 
 const frameOf = (value: string, acks = 0): Buffer =>
-  Buffer.concat(
-    encodeRequest(APIS.Produce, 9, HEADER, produceRequest('t', batchOf([value]), { acks })),
-  )
+  Buffer.concat(encodeRequest(APIS.Produce, 9, HEADER, produceRequest('t', batchOf([value]), { acks })))
 
 const frames = (count: number, value = 'a'): Buffer =>
   Buffer.concat(Array.from({ length: count }, () => frameOf(value)))
@@ -36,10 +34,7 @@ async function stalled(t: TestContext, options: RigOptions, ca?: Uint8Array) {
   const log = rig.host.get(rig.broker.partitions.get('t', 0)!.log.id)!
   log.autoCommit = false
   const to = { host: '127.0.0.1', port: rig.ports.get('PLAINTEXT')! }
-  const socket =
-    ca === undefined
-      ? net.connect(to)
-      : tls.connect({ ...to, ca: Buffer.from(ca), servername: 'node' })
+  const socket = ca === undefined ? net.connect(to) : tls.connect({ ...to, ca: Buffer.from(ca), servername: 'node' })
   t.after(() => socket.destroy())
   await once(socket, ca === undefined ? 'connect' : 'secureConnect')
   const progress = (): string => `${log.logEnd.offset} records are stored`
@@ -68,9 +63,7 @@ for (const [bound, configs] of Object.entries({
   test(`acks=0 requests that wait for ${bound} are stored after the producer has closed`, async (t) => {
     const { socket, begun, stored } = await stalled(t, { configs })
     const large = frameOf('x'.repeat(60_000))
-    socket.end(
-      Buffer.concat([large, large, frames(100), large, large, frames(100), large.subarray(0, 50)]),
-    )
+    socket.end(Buffer.concat([large, large, frames(100), large, large, frames(100), large.subarray(0, 50)]))
     await begun()
     assert.equal(await stored(), 204)
   })

@@ -3,10 +3,7 @@
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { ClientListener } from './client-listener.ts'
 
-export function declareConnectionMetrics(
-  metrics: Metrics,
-  listeners: readonly ClientListener[],
-): void {
+export function declareConnectionMetrics(metrics: Metrics, listeners: readonly ClientListener[]): void {
   const each = (
     type: 'gauge' | 'counter',
     definition: { readonly name: string; readonly help: string },
@@ -30,18 +27,12 @@ export function declareConnectionMetrics(
   )
   each(
     'counter',
-    {
-      name: 'chronik_handshakes_failed_total',
-      help: 'Failed TLS handshakes; the log has the reasons',
-    },
+    { name: 'chronik_handshakes_failed_total', help: 'Failed TLS handshakes; the log has the reasons' },
     (listener) => listener.handshakesFailed,
   )
   each(
     'counter',
-    {
-      name: 'chronik_logins_refused_total',
-      help: 'Failed authentications; the log has the reasons',
-    },
+    { name: 'chronik_logins_refused_total', help: 'Failed authentications; the log has the reasons' },
     (listener) => listener.loginsRefused,
   )
   each(

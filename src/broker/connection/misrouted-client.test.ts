@@ -62,11 +62,7 @@ test('a client that comes again and again to what another node has must connect 
     [10_000, false],
   ] as const) {
     now.mock.mockImplementation(() => atMs + afterMs)
-    const { responses } = await client.send(
-      APIS.Produce,
-      9,
-      produceRequest('moved', batchOf(['a'])),
-    )
+    const { responses } = await client.send(APIS.Produce, 9, produceRequest('moved', batchOf(['a'])))
     const [answer] = responses[0]?.partitionResponses ?? []
     assert.equal(answer?.errorCode, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     if (!remains) await client.closed

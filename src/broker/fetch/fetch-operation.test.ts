@@ -99,22 +99,14 @@ async function backlogs(t: TestContext, count: number) {
   const partitions = logs.map((log) => fixture({ log }).partition)
   for (const partition of partitions) await produced(partition, batch.slice()).completed
   for (const log of logs) log.disk = Promise.resolve()
-  return {
-    logs,
-    partitions,
-    bytes: batch.length,
-    reads: t.mock.method(SlowLog.prototype, 'read').mock,
-  }
+  return { logs, partitions, bytes: batch.length, reads: t.mock.method(SlowLog.prototype, 'read').mock }
 }
 
 test('no partition is read from disk once the response is full, or has its target size', async (t) => {
   const { partitions, bytes, reads } = await backlogs(t, 10)
   for (const limits of [{ maxBytes: 3 * bytes + 1 }, { targetBytes: 2 * bytes + 1 }]) {
     reads.resetCalls()
-    const answers = await fetchOf(t, partitions, {
-      ...limits,
-      partitionMaxBytes: bytes,
-    }).fetch.run()
+    const answers = await fetchOf(t, partitions, { ...limits, partitionMaxBytes: bytes }).fetch.run()
     assert.equal(answers.map(({ records }) => (records?.bytes ?? 0) / bytes).join(''), '1110000000')
     assert.ok(reads.callCount() <= 4, `${reads.callCount()} reads`)
   }

@@ -10,13 +10,7 @@ import type { Env, Timer } from '../../env/env.ts'
 import type { FetchAnswer } from '../../partition/fetch.ts'
 import type { Deadline, Deadlines } from '../deadlines.ts'
 import { type FetchEntry, isUrgent, recordBytesOf, release } from './fetch-entry.ts'
-import {
-  FetchReader,
-  type FetchSource,
-  type Finder,
-  type ReadLimits,
-  type ReadStep,
-} from './fetch-reader.ts'
+import { FetchReader, type FetchSource, type Finder, type ReadLimits, type ReadStep } from './fetch-reader.ts'
 import type { ActiveFetch, FetchSet } from './fetch-set.ts'
 
 export interface FetchLimits extends ReadLimits {
@@ -203,8 +197,6 @@ export class FetchOperation implements ActiveFetch {
   #countReadable(entry: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
     if (answer.readElsewhere !== undefined) return 0
     const bytes = recordBytesOf(answer)
-    return entry.hasMoreAfter(answer, this.#limits.readCommitted)
-      ? Math.max(bytes, maxBytes)
-      : bytes
+    return entry.hasMoreAfter(answer, this.#limits.readCommitted) ? Math.max(bytes, maxBytes) : bytes
   }
 }

@@ -117,12 +117,7 @@ export class FetchReader {
     if (!this.#isCancelled) await this.#readFrom(next, budget)
   }
 
-  #readEntry(
-    entry: FetchEntry,
-    partition: Partition | ErrorCode,
-    limit: number,
-    budget: ResponseBudget,
-  ): ReadStep {
+  #readEntry(entry: FetchEntry, partition: Partition | ErrorCode, limit: number, budget: ResponseBudget): ReadStep {
     const isFound = typeof partition !== 'number'
     this.#set.beginRead(entry, isFound ? partition : undefined)
     entry.readableBytes = 0

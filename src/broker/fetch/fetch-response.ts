@@ -49,8 +49,7 @@ export class FetchResponseBuilder {
     if (records !== undefined && partition !== undefined) {
       partition.traffic.fetchedBytes += records.bytes
       if (records.release !== undefined) (this.#releases ??= []).push(records.release)
-      for (const { length } of records.chunks)
-        if (length < INLINE_BYTES_MAX) this.#bufferBytes += length
+      for (const { length } of records.chunks) if (length < INLINE_BYTES_MAX) this.#bufferBytes += length
     }
     const data = this.#partitionData(entry, answer)
     this.#bufferBytes += PARTITION_BYTES
@@ -78,8 +77,7 @@ export class FetchResponseBuilder {
 
   #partitionData(entry: FetchEntry, answer: FetchAnswer): PartitionData {
     const { version } = this.#context
-    const lacksCodec =
-      version < ZSTD_SINCE && entry.partition?.config['compression.type'] === 'zstd'
+    const lacksCodec = version < ZSTD_SINCE && entry.partition?.config['compression.type'] === 'zstd'
     let errorCode = answer.error
     if (version < STORAGE_ERROR_SINCE && errorCode === ErrorCode.KAFKA_STORAGE_ERROR) {
       errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER

@@ -6,13 +6,7 @@ import { TestClock } from '../../partition/testing/fixture.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { type FetchConsumer, FetchScope, RESELECT_MS } from './fetch-scope.ts'
 
-const CONSUMER = {
-  principal: ANONYMOUS,
-  clientHost: 'h',
-  listener: 'l',
-  rack: '',
-  readCommitted: false,
-}
+const CONSUMER = { principal: ANONYMOUS, clientHost: 'h', listener: 'l', rack: '', readCommitted: false }
 
 test('reads made for another principal, host, listener, rack or isolation level are void', () => {
   const clock = new TestClock()
@@ -38,11 +32,6 @@ test('only reads for a consumer with a rack expire', () => {
       clock.ms += ms
       return scope.update({ ...CONSUMER, rack }, 0, clock)
     }
-    assert.deepEqual([0, RESELECT_MS - 1, 1, 1].map(isVoidAfter), [
-      false,
-      false,
-      rack !== '',
-      false,
-    ])
+    assert.deepEqual([0, RESELECT_MS - 1, 1, 1].map(isVoidAfter), [false, false, rack !== '', false])
   }
 })

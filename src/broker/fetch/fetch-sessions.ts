@@ -193,13 +193,5 @@ function uncached(
     else for (const position of topic.partitions) set.add(topic, position)
   }
   const scope = new FetchScope()
-  return {
-    state,
-    id: NO_SESSION,
-    epoch: INITIAL_EPOCH + 1,
-    lastUsedMs: 0,
-    usesTopicIds,
-    set,
-    scope,
-  }
+  return { state, id: NO_SESSION, epoch: INITIAL_EPOCH + 1, lastUsedMs: 0, usesTopicIds, set, scope }
 }

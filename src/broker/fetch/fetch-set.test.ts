@@ -44,9 +44,7 @@ async function clusterOf(t: TestContext, partitions: number) {
     authorized.push(name)
     return !denied.has(name)
   }
-  const configs = {
-    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-  }
+  const configs = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
   const rig = await rigFor(t, { configs, authorizer: { allows, allowsAny: () => true } })
   // Time stands still: a connection that is redirected for five seconds would be closed.
   rig.env.clock.monotonicMs = () => 0
@@ -67,9 +65,7 @@ async function changeCluster({ rig, client, denied, logOf }: Cluster, random: Pr
   if (roll < 4 || denied.has(topic)) {
     if (!denied.delete(topic)) denied.add(topic)
     const acl = { resourceType: 2, resourceName: topic, host: '*', operation: 3, permissionType: 2 }
-    await client.send(APIS.CreateAcls, 3, {
-      creations: [{ ...acl, principal: `User:${random.next()}` }],
-    })
+    await client.send(APIS.CreateAcls, 3, { creations: [{ ...acl, principal: `User:${random.next()}` }] })
   } else if (roll < 6) {
     await client.send(APIS.DeleteTopics, 5, { topicNames: [topic], timeoutMs: 5000 })
   } else if (roll < 12) log.loseLeadership()
@@ -85,8 +81,7 @@ function changeAssignment(assigned: Map<string, Assigned>, random: Prng) {
   const key = `${topic}-${partition}`
   const known = assigned.get(key)
   if (known === undefined) assigned.set(key, { topic, partition, fetchOffset: 0, isListed: true })
-  else if (random.chance(0.1))
-    Object.assign(known, { fetchOffset: random.below(9), isListed: true })
+  else if (random.chance(0.1)) Object.assign(known, { fetchOffset: random.below(9), isListed: true })
   else if (random.chance(0.2) && assigned.size > 1) {
     assigned.delete(key)
     return [{ topic, topicId: ZERO_UUID, partitions: [partition] }]
@@ -156,10 +151,7 @@ test('one new record costs one read and one authorization, and no subscription',
   logOf('a', 17)!.append(batchOf(['x']))
   const rows = rowsOf(await polling).map((row) => [row.partitionIndex, valuesIn(row.records)])
   assert.deepEqual(rows, [[17, ['0:x']]])
-  assert.deepEqual(
-    [read.mock.callCount(), authorized.length, subscribe.mock.callCount()],
-    [1, 1, 0],
-  )
+  assert.deepEqual([read.mock.callCount(), authorized.length, subscribe.mock.callCount()], [1, 1, 0])
 })
 
 test('the deletion of its topic ends a long poll', async (t) => {

@@ -118,8 +118,7 @@ export class FetchSet {
     if (!entry.isPending) {
       entry.isPending = true
       const pending = this.#pending
-      if (pending.length > 0 && pending[pending.length - 1]!.rank > entry.rank)
-        this.#isSorted = false
+      if (pending.length > 0 && pending[pending.length - 1]!.rank > entry.rank) this.#isSorted = false
       pending.push(entry)
     }
     this.#active?.onChanged(entry)

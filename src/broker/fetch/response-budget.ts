@@ -24,10 +24,8 @@ export class ResponseBudget {
   /** The limit of the next read. Undefined: it depends on the reads in flight. `remoteBytes` are set aside for tiered storage. */
   limitFor(partitionMaxBytes: number, remoteBytes: number): number | undefined {
     const taken = this.#bytes + this.#reservedBytes
-    const left =
-      this.#isFull || taken >= this.#targetBytes ? 0 : this.#maxBytes - remoteBytes - taken
-    const mayOverlap =
-      !this.isEmpty && left >= partitionMaxBytes && this.#readsInFlight < READS_IN_FLIGHT_MAX
+    const left = this.#isFull || taken >= this.#targetBytes ? 0 : this.#maxBytes - remoteBytes - taken
+    const mayOverlap = !this.isEmpty && left >= partitionMaxBytes && this.#readsInFlight < READS_IN_FLIGHT_MAX
     if (this.#readsInFlight > 0 && !mayOverlap) return undefined
     return Math.max(0, Math.min(partitionMaxBytes, left))
   }

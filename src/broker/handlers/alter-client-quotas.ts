@@ -29,10 +29,7 @@ export class AlterClientQuotasHandler implements ApiHandler<Request, Response> {
       const asked = entries.map((entry, i) => [textOf(entry), results[i]?.errorCode] as const)
       logChange(this.#services, context, 'quotasAltered', asked)
     }
-    return {
-      throttleTimeMs: 0,
-      entries: entries.map(({ entity }, i) => ({ ...results[i]!, entity })),
-    }
+    return { throttleTimeMs: 0, entries: entries.map(({ entity }, i) => ({ ...results[i]!, entity })) }
   }
 
   failed({ entries }: Request, errorCode: ErrorCode): Response {
@@ -51,9 +48,7 @@ function textOf({ entity, ops }: Entry): string {
 /** Of two that name one type, Kafka takes the last. The controller refuses what there are no quotas by. */
 function alterationOf({ entity, ops }: Entry): QuotaAlteration {
   return {
-    entity: Object.fromEntries(
-      entity.map(({ entityType, entityName }) => [entityType, entityName]),
-    ),
+    entity: Object.fromEntries(entity.map(({ entityType, entityName }) => [entityType, entityName])),
     changes: ops.map(({ key: name, value, remove }) => ({ name, value, remove })),
   }
 }

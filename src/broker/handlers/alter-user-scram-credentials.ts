@@ -43,10 +43,7 @@ export class AlterUserScramCredentialsHandler implements ApiHandler<Request, Res
 
   failed({ deletions, upsertions }: Request, errorCode: ErrorCode): Response {
     const names = new Set([...deletions, ...upsertions].map(({ name }) => name))
-    return {
-      throttleTimeMs: 0,
-      results: [...names].map((user) => ({ user, errorCode, errorMessage: null })),
-    }
+    return { throttleTimeMs: 0, results: [...names].map((user) => ({ user, errorCode, errorMessage: null })) }
   }
 }
 
@@ -59,9 +56,6 @@ function changeOf(upsertion: Request['upsertions'][number]): UserChange {
   const mechanism = scramMechanismOf(number)
   // The controller refuses it by its number.
   const unknown = { iterations, salt, storedKey: new Uint8Array(0), serverKey: new Uint8Array(0) }
-  const credential =
-    mechanism === undefined
-      ? unknown
-      : credentialOf(mechanism, saltedPassword, { salt, iterations })
+  const credential = mechanism === undefined ? unknown : credentialOf(mechanism, saltedPassword, { salt, iterations })
   return { user, mechanism: number, credential: credentialText(credential) }
 }

@@ -34,10 +34,7 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
   /** Called at the first request: the table that lists this handler is complete by then. */
   readonly #advertised: () => readonly AdvertisedApi[]
 
-  constructor(
-    services: Pick<Services, 'controller' | 'cluster'>,
-    advertised: () => readonly AdvertisedApi[],
-  ) {
+  constructor(services: Pick<Services, 'controller' | 'cluster'>, advertised: () => readonly AdvertisedApi[]) {
     this.#services = services
     this.#advertised = advertised
   }
@@ -51,34 +48,22 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
     }
     if (context.version >= 3) {
       const { clientSoftwareName, clientSoftwareVersion } = request
-      if (
-        !SOFTWARE_PATTERN.test(clientSoftwareName) ||
-        !SOFTWARE_PATTERN.test(clientSoftwareVersion)
-      ) {
+      if (!SOFTWARE_PATTERN.test(clientSoftwareName) || !SOFTWARE_PATTERN.test(clientSoftwareVersion)) {
         return this.#refused(ErrorCode.INVALID_REQUEST, [])
       }
     }
     const { image, knownLevels } = this.#services.controller
     const { clusterId, nodeId } = request
-    if ((clusterId === null) !== (nodeId === -1))
-      return this.#refused(ErrorCode.INVALID_REQUEST, [])
-    if (
-      clusterId !== null &&
-      (clusterId !== image.clusterId || nodeId !== this.#services.cluster.nodeId)
-    ) {
+    if ((clusterId === null) !== (nodeId === -1)) return this.#refused(ErrorCode.INVALID_REQUEST, [])
+    if (clusterId !== null && (clusterId !== image.clusterId || nodeId !== this.#services.cluster.nodeId)) {
       return this.#refused(ErrorCode.REBOOTSTRAP_REQUIRED, [])
     }
     const level = levelOf(image)
     const stored = [...image.features]
       .filter(([name, version]) => version > 0 && name !== LEVEL_FEATURE)
       .map(([name, version]) => ({ name, version }))
-    const finalized = [
-      { name: LEVEL_FEATURE, version: level },
-      ...stored,
-      ...kafkaFeaturesAt(level),
-    ]
-    const supported =
-      context.version >= FEATURE_MIN_ZERO_SINCE ? kafkaFeaturesAt(knownLevels.max) : []
+    const finalized = [{ name: LEVEL_FEATURE, version: level }, ...stored, ...kafkaFeaturesAt(level)]
+    const supported = context.version >= FEATURE_MIN_ZERO_SINCE ? kafkaFeaturesAt(knownLevels.max) : []
     return {
       errorCode: ErrorCode.NONE,
       apiKeys: this.#advertised(),
@@ -102,12 +87,6 @@ export class ApiVersionsHandler implements ApiHandler<Request, Response> {
   }
 
   #refused(errorCode: number, apiKeys: readonly AdvertisedApi[]): Response {
-    return {
-      errorCode,
-      apiKeys,
-      throttleTimeMs: 0,
-      supportedFeatures: [],
-      finalizedFeatures: [],
-    }
+    return { errorCode, apiKeys, throttleTimeMs: 0, supportedFeatures: [], finalizedFeatures: [] }
   }
 }

@@ -3,13 +3,7 @@
 import type { ChangeToken } from '../../controller/commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestContext } from '../handler.ts'
-import {
-  logTokenChange,
-  NO_TIME,
-  plainPrincipal,
-  tokenRefusal,
-  type TokenServices,
-} from './delegation-tokens.ts'
+import { logTokenChange, NO_TIME, plainPrincipal, tokenRefusal, type TokenServices } from './delegation-tokens.ts'
 
 export interface ChangedToken {
   readonly errorCode: ErrorCode

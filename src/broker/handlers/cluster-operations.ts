@@ -7,11 +7,7 @@ import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.t
 const NONE_TOLD = 0
 
 /** Who may not know the cluster hears of nothing, also where it may do something. */
-export function operationsOnCluster(
-  authorizer: Authorizer,
-  asker: Asker,
-  isRequested: boolean,
-): number {
+export function operationsOnCluster(authorizer: Authorizer, asker: Asker, isRequested: boolean): number {
   if (!isRequested) return NOT_REQUESTED
   if (!allowsOnCluster(quietly(authorizer), asker, AclOperation.describe)) return NONE_TOLD
   return authorizedOperations(authorizer, asker, AclResource.cluster, CLUSTER_NAME)

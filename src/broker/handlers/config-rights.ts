@@ -55,9 +55,6 @@ export function alterConfigsRefusal(
   const isAllowed = resource.configs
     .filter(({ name }) => name === 'errors.deadletterqueue.topic.name')
     .map(({ value }) => value?.trim() ?? '')
-    .every(
-      (topic) =>
-        topic === '' || authorizer.allows(asker, AclOperation.write, AclResource.topic, topic),
-    )
+    .every((topic) => topic === '' || authorizer.allows(asker, AclOperation.write, AclResource.topic, topic))
   return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
 }

@@ -1,14 +1,8 @@
 // ConsumerGroupHeartbeat (0-1) and ConsumerGroupDescribe (0-1): the ACLs of the consumer protocol (KIP-848). The group coordinator does
 // the rest.
 
-import {
-  type ConsumerGroupDescription,
-  undescribedConsumerGroup,
-} from '../../groups/consumer/describe.ts'
-import {
-  consumerHeartbeat,
-  type ConsumerHeartbeatResponse,
-} from '../../groups/consumer/heartbeat.ts'
+import { type ConsumerGroupDescription, undescribedConsumerGroup } from '../../groups/consumer/describe.ts'
+import { consumerHeartbeat, type ConsumerHeartbeatResponse } from '../../groups/consumer/heartbeat.ts'
 import type { ConsumerHeartbeatRequest } from '../../groups/consumer/heartbeat-request.ts'
 import { PatternMatcher } from '../../groups/consumer/pattern-matcher.ts'
 import { GroupError } from '../../groups/group-batch.ts'
@@ -29,10 +23,7 @@ type DescribeResponse = ResponseInputOf<typeof consumerGroupDescribe>
 
 const { read, describe } = AclOperation
 
-export class ConsumerGroupHeartbeatHandler implements ApiHandler<
-  ConsumerHeartbeatRequest,
-  ConsumerHeartbeatResponse
-> {
+export class ConsumerGroupHeartbeatHandler implements ApiHandler<ConsumerHeartbeatRequest, ConsumerHeartbeatResponse> {
   readonly notes =
     'A member that waits for partitions, or whose assignment has just changed, gets a shorter heartbeat interval than the ' +
     'configured one. A pattern may have 8,000 characters, with its counted repetitions written out. A member whose group has ' +
@@ -55,8 +46,7 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<
     if (!authorizer.allows(context, read, AclResource.group, request.groupId)) {
       return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED }
     }
-    const isDenied = (topic: string): boolean =>
-      !authorizer.allows(context, describe, AclResource.topic, topic)
+    const isDenied = (topic: string): boolean => !authorizer.allows(context, describe, AclResource.topic, topic)
     if (request.subscribedTopicNames?.some(isDenied) === true) {
       return { errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED }
     }
@@ -68,8 +58,7 @@ export class ConsumerGroupHeartbeatHandler implements ApiHandler<
     return consumerHeartbeat(shard.host, request, {
       ...groupRequestContext(context),
       matcher: this.#matcher,
-      mayDescribe: (topic) =>
-        quietly(authorizer).allows(context, describe, AclResource.topic, topic),
+      mayDescribe: (topic) => quietly(authorizer).allows(context, describe, AclResource.topic, topic),
     })
   }
 

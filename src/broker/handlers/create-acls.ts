@@ -43,10 +43,6 @@ export class CreateAclsHandler implements ApiHandler<Request, Response> {
   }
 }
 
-function refused(
-  { creations }: Request,
-  errorCode: ErrorCode,
-  errorMessage: string | null,
-): Response {
+function refused({ creations }: Request, errorCode: ErrorCode, errorMessage: string | null): Response {
   return { throttleTimeMs: 0, results: creations.map(() => ({ errorCode, errorMessage })) }
 }

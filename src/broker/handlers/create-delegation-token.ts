@@ -9,13 +9,7 @@ import { type Principal, principalText } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import {
-  logTokenChange,
-  NO_TIME,
-  plainPrincipal,
-  tokenRefusal,
-  type TokenServices,
-} from './delegation-tokens.ts'
+import { logTokenChange, NO_TIME, plainPrincipal, tokenRefusal, type TokenServices } from './delegation-tokens.ts'
 
 type Request = RequestOf<typeof createDelegationToken>
 type Response = ResponseInputOf<typeof createDelegationToken>
@@ -48,10 +42,7 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
     }
     const made = await controller.createToken({
       ...{ owner, requester, lifetimeMs: request.maxLifetimeMs },
-      renewers: request.renewers.map(({ principalType: type, principalName: name }) => ({
-        type,
-        name,
-      })),
+      renewers: request.renewers.map(({ principalType: type, principalName: name }) => ({ type, name })),
     })
     logTokenChange(this.#services, context, 'made', made)
     const { token } = made

@@ -49,27 +49,18 @@ export class CreatePartitionsHandler implements ApiHandler<Request, Response> {
     const names = grown.map(({ name }) => name)
     if (!validateOnly) {
       const totals = new Map(topics.map(({ name, count }) => [name, count]))
-      const asked = results.map(
-        ({ name, errorCode }) => [`${name} to ${totals.get(name)}`, errorCode] as const,
-      )
+      const asked = results.map(({ name, errorCode }) => [`${name} to ${totals.get(name)}`, errorCode] as const)
       logChange(this.#services, context, 'partitionsAdded', asked)
       await untilOpen(this.#services, names, timeoutMs)
     }
     return {
       throttleTimeMs: 0,
-      results: results.map(({ name, errorCode, errorMessage }) => ({
-        name,
-        errorCode,
-        errorMessage,
-      })),
+      results: results.map(({ name, errorCode, errorMessage }) => ({ name, errorCode, errorMessage })),
     }
   }
 
   failed(request: Request, error: ErrorCode): Response {
-    return {
-      throttleTimeMs: 0,
-      results: request.topics.map(({ name }) => refused(name, error)),
-    }
+    return { throttleTimeMs: 0, results: request.topics.map(({ name }) => refused(name, error)) }
   }
 }
 

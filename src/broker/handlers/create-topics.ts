@@ -70,20 +70,14 @@ export class CreateTopicsHandler implements ApiHandler<Request, Response> {
     return { throttleTimeMs: 0, topics: answers }
   }
 
-  #mayCreate(
-    { charge, version }: RequestContext,
-    { numPartitions, assignments }: Request['topics'][number],
-  ): boolean {
+  #mayCreate({ charge, version }: RequestContext, { numPartitions, assignments }: Request['topics'][number]): boolean {
     const given = Math.max(numPartitions, assignments.length)
     const partitions = given > 0 ? given : this.#services.config['num.partitions']
     return charge?.mayChange(partitions, { refusable: version >= REFUSABLE_SINCE }) !== false
   }
 
   failed(request: Request, error: ErrorCode): Response {
-    return {
-      throttleTimeMs: 0,
-      topics: request.topics.map(({ name }) => ({ ...refused(name, error), configs: [] })),
-    }
+    return { throttleTimeMs: 0, topics: request.topics.map(({ name }) => ({ ...refused(name, error), configs: [] })) }
   }
 
   #answer(context: RequestContext, result: CreateTopicResult): TopicAnswer {

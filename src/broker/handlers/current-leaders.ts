@@ -34,8 +34,7 @@ export class CurrentLeaders {
   /** By id where it is not zero, else by name. */
   #leadership(of: AskedPartition): KnownLeader {
     const { image } = this.#cluster.metadata
-    const topic =
-      of.topicId === ZERO_UUID ? image.topics.get(of.topic) : image.topicsById.get(of.topicId)
+    const topic = of.topicId === ZERO_UUID ? image.topics.get(of.topic) : image.topicsById.get(of.topicId)
     return topic === undefined ? NO_LEADER : this.#cluster.leadership(topic, of.index)
   }
 

@@ -32,8 +32,7 @@ export class DeleteAclsHandler implements ApiHandler<Request, Response> {
     const results = await controller.deleteAccessRules(filters)
     // After a timeout only the filter is known, not the ACLs that it matched.
     const asked = results.flatMap(({ errorCode, rules }, i) => {
-      const texts =
-        errorCode === ErrorCode.NONE ? rules.map(ruleText) : [JSON.stringify(filters[i])]
+      const texts = errorCode === ErrorCode.NONE ? rules.map(ruleText) : [JSON.stringify(filters[i])]
       return texts.map((text) => [text, errorCode] as const)
     })
     logChange(this.#services, context, 'aclsDeleted', asked)
@@ -57,11 +56,7 @@ export class DeleteAclsHandler implements ApiHandler<Request, Response> {
   }
 }
 
-function refused(
-  { filters }: Request,
-  errorCode: ErrorCode,
-  errorMessage: string | null,
-): Response {
+function refused({ filters }: Request, errorCode: ErrorCode, errorMessage: string | null): Response {
   const result = { errorCode, errorMessage, matchingAcls: [] }
   return { throttleTimeMs: 0, filterResults: filters.map(() => result) }
 }

@@ -35,16 +35,11 @@ export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const ambiguous = request.topics.some(
-      ({ name, topicId }) => (name === null) === (topicId === ZERO_UUID),
-    )
+    const ambiguous = request.topics.some(({ name, topicId }) => (name === null) === (topicId === ZERO_UUID))
     if (context.version >= 6 && ambiguous) return this.failed(request, ErrorCode.INVALID_REQUEST)
     if (!this.#services.config['delete.topic.enable']) {
       const disabled = context.version >= DISABLED_SINCE
-      return this.failed(
-        request,
-        disabled ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST,
-      )
+      return this.failed(request, disabled ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST)
     }
     const { authorizer, controller } = this.#services
     const anyTopic = allowsOnCluster(quietly(authorizer), context, AclOperation.delete)
@@ -55,13 +50,10 @@ export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
       if (errorCode !== ErrorCode.NONE) return this.failed(request, errorCode)
     }
     const results = await forAllowed(keys, {
-      refusalOf: (key) =>
-        (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
+      refusalOf: (key) => (anyTopic ? undefined : this.#refusalOf(context, key)) ?? this.#overQuota(context, key),
       act: (allowed) => controller.deleteTopics(allowed),
     })
-    const asked = results.map(
-      ({ name, topicId, errorCode }) => [name ?? topicId, errorCode] as const,
-    )
+    const asked = results.map(({ name, topicId, errorCode }) => [name ?? topicId, errorCode] as const)
     logChange(this.#services, context, 'topicsDeleted', asked)
     return {
       throttleTimeMs: 0,
@@ -111,11 +103,7 @@ export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
     const byName = request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }))
     return {
       throttleTimeMs: 0,
-      responses: [...byName, ...request.topics].map(({ name, topicId }) => ({
-        name,
-        topicId,
-        errorCode: error,
-      })),
+      responses: [...byName, ...request.topics].map(({ name, topicId }) => ({ name, topicId, errorCode: error })),
     }
   }
 }

@@ -40,10 +40,7 @@ export class DescribeClientQuotasHandler implements ApiHandler<Request, Response
       errorCode: ErrorCode.NONE,
       errorMessage: null,
       entries: found.map(({ entity, values }) => ({
-        entity: Object.entries(entity).map(([entityType, entityName]) => ({
-          entityType,
-          entityName,
-        })),
+        entity: Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName })),
         values: Array.from(values, ([key, value]) => ({ key, value })),
       })),
     }
@@ -65,16 +62,12 @@ function problemOf({ components }: Request): [ErrorCode, string] | undefined {
     if (type === '') return [INVALID_REQUEST, 'The entity type is empty.']
     if (types.has(type)) return [INVALID_REQUEST, `The filter names ${type} twice.`]
     types.add(type)
-    if (!isQuotaEntityType(type))
-      return [UNSUPPORTED_VERSION, `"${type}" is not a quota entity type.`]
+    if (!isQuotaEntityType(type)) return [UNSUPPORTED_VERSION, `"${type}" is not a quota entity type.`]
     if (matchType < Match.exact || matchType > Match.specified) {
       return [INVALID_REQUEST, `There is no match type ${matchType}.`]
     }
     if ((matchType === Match.exact) !== (match !== null)) {
-      return [
-        INVALID_REQUEST,
-        'An exact match requires a name, and the other match types must not have one.',
-      ]
+      return [INVALID_REQUEST, 'An exact match requires a name, and the other match types must not have one.']
     }
   }
   return types.has('ip') && types.size > 1

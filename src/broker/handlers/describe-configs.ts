@@ -66,8 +66,7 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
     const error = configRefusal(authorizer, context, AclOperation.describeConfigs, resource)
     if (error !== undefined) return { error, message: errorMessage(error) ?? '' }
     const { resourceType, resourceName, configurationKeys } = resource
-    const names =
-      configurationKeys === null || configurationKeys.length === 0 ? undefined : configurationKeys
+    const names = configurationKeys === null || configurationKeys.length === 0 ? undefined : configurationKeys
     if (resourceType === ResourceType.topic) return this.#describeTopic(resourceName, names)
     if (resourceType === ResourceType.group) return this.#describeGroup(resourceName, names)
     if (resourceType === ResourceType.broker) return this.#describeBroker(resourceName, names)
@@ -102,13 +101,9 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
     // '' stands for what was set for all brokers at once.
     if (id === '') {
       return described.flatMap((config) => {
-        const forAll = config.synonyms.filter(
-          ({ source }) => source === ConfigSource.dynamicDefaultBroker,
-        )
+        const forAll = config.synonyms.filter(({ source }) => source === ConfigSource.dynamicDefaultBroker)
         const [first] = forAll
-        return first === undefined
-          ? []
-          : [{ ...config, value: first.value, source: first.source, synonyms: forAll }]
+        return first === undefined ? [] : [{ ...config, value: first.value, source: first.source, synonyms: forAll }]
       })
     }
     if (id === String(cluster.nodeId)) return described

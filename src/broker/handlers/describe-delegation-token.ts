@@ -33,10 +33,7 @@ export class DescribeDelegationTokenHandler implements ApiHandler<Request, Respo
     if (!tokenSecrets.areEnabled) {
       return this.failed(request, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED)
     }
-    const owners = (request.owners ?? []).map(({ principalType: type, principalName: name }) => ({
-      type,
-      name,
-    }))
+    const owners = (request.owners ?? []).map(({ principalType: type, principalName: name }) => ({ type, name }))
     const nowMs = env.clock.nowMs()
     const tokens = [...controller.image.delegationTokens.values()].filter(
       (token) =>
@@ -66,12 +63,7 @@ export class DescribeDelegationTokenHandler implements ApiHandler<Request, Respo
     const authorizer = quietly(this.#services.authorizer)
     return (
       authorizer.allows(context, AclOperation.describe, AclResource.delegationToken, token.id) ||
-      authorizer.allows(
-        context,
-        AclOperation.describeTokens,
-        AclResource.user,
-        principalText(token.owner),
-      )
+      authorizer.allows(context, AclOperation.describeTokens, AclResource.user, principalText(token.owner))
     )
   }
 

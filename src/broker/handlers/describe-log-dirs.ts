@@ -63,9 +63,7 @@ export class DescribeLogDirsHandler implements ApiHandler<Request, Response> {
         partitionSize: log.bytes,
         offsetLag: Math.max(0, log.highWatermark - log.logEnd.offset),
         isFutureKey: false,
-        ...(tier === undefined
-          ? {}
-          : { tier: { start: tier.start, end: tier.end.offset, bytes: tier.bytes } }),
+        ...(tier === undefined ? {} : { tier: { start: tier.start, end: tier.end.offset, bytes: tier.bytes } }),
       })
     }
     return [...topics].map(([name, described]) => ({ name, partitions: described }))

@@ -66,9 +66,7 @@ function described(quorum: QuorumDescription): PartitionAnswer {
   }
 }
 
-function replicaState(
-  replica: QuorumDescription['voters'][number],
-): PartitionAnswer['observers'][number] {
+function replicaState(replica: QuorumDescription['voters'][number]): PartitionAnswer['observers'][number] {
   return {
     replicaId: replica.nodeId,
     replicaDirectoryId: replica.directoryId,

@@ -52,8 +52,7 @@ export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Respo
       else if (!all) refusals.push(refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
     }
     const topics: TopicAnswer[] = []
-    const pageUpTo = (next: Response['nextCursor']): Response =>
-      page([...topics, ...refusals], next)
+    const pageUpTo = (next: Response['nextCursor']): Response => page([...topics, ...refusals], next)
     let left = limit
     for (const name of names) {
       const from = name === cursor?.topicName ? cursor.partitionIndex : 0
@@ -78,25 +77,17 @@ export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Respo
   /** From the cursor on, in order; all topics where none is named. */
   #names(request: Request): string[] {
     const { topics } = this.#services.controller.image
-    const asked =
-      request.topics.length === 0 ? topics.keys() : request.topics.map(({ name }) => name)
+    const asked = request.topics.length === 0 ? topics.keys() : request.topics.map(({ name }) => name)
     const from = request.cursor?.topicName ?? ''
     return [...new Set(asked)].filter((name) => name >= from).toSorted(byCodeUnit)
   }
 
-  #topic(
-    context: RequestContext,
-    name: string,
-    part: { readonly from: number; readonly count: number },
-  ): TopicAnswer {
+  #topic(context: RequestContext, name: string, part: { readonly from: number; readonly count: number }): TopicAnswer {
     const { authorizer, controller, cluster } = this.#services
     const topic = controller.image.topics.get(name)
     if (topic === undefined) {
       const impossible = topicNameProblem(name) !== undefined
-      return refused(
-        name,
-        impossible ? ErrorCode.INVALID_TOPIC_EXCEPTION : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      )
+      return refused(name, impossible ? ErrorCode.INVALID_TOPIC_EXCEPTION : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     }
     const partitions = topic.partitions
       .slice(part.from, part.from + part.count)

@@ -54,8 +54,6 @@ function described(user: string, credentials: UserImage): Result {
 
 function refused(user: string, error: 'DUPLICATE_RESOURCE' | 'RESOURCE_NOT_FOUND'): Result {
   const errorMessage =
-    error === 'DUPLICATE_RESOURCE'
-      ? `The request names user ${user} twice.`
-      : `There is no user ${user}.`
+    error === 'DUPLICATE_RESOURCE' ? `The request names user ${user} twice.` : `There is no user ${user}.`
   return { user, errorCode: ErrorCode[error], errorMessage, credentialInfos: [] }
 }

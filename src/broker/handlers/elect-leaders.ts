@@ -48,9 +48,7 @@ export class ElectLeadersHandler implements ApiHandler<Request, Response> {
       topicPartitions === null
         ? answers.map(({ topic, partitionResult }) => ({
             topic,
-            partitionResult: partitionResult.filter(
-              ({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED,
-            ),
+            partitionResult: partitionResult.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED),
           }))
         : answers
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults }
@@ -73,10 +71,7 @@ export class ElectLeadersHandler implements ApiHandler<Request, Response> {
     }))
   }
 
-  async #elect(
-    { electionType, timeoutMs }: Request,
-    asked: readonly TopicAsked[],
-  ): Promise<TopicAnswer[]> {
+  async #elect({ electionType, timeoutMs }: Request, asked: readonly TopicAsked[]): Promise<TopicAnswer[]> {
     const { env, controller } = this.#services
     const untilMs = env.clock.monotonicMs() + timeoutMs
     const answers = asked.map(({ topic, partitions }) => ({

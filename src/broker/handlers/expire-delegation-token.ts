@@ -19,10 +19,7 @@ export class ExpireDelegationTokenHandler implements ApiHandler<Request, Respons
     this.#services = services
   }
 
-  handle(
-    context: RequestContext,
-    { hmac: secret, expiryTimePeriodMs: afterMs }: Request,
-  ): Promise<Response> {
+  handle(context: RequestContext, { hmac: secret, expiryTimePeriodMs: afterMs }: Request): Promise<Response> {
     return changeToken(this.#services, context, { secret, change: 'expire', afterMs })
   }
 

@@ -69,12 +69,7 @@ class FetchCall implements FetchSource {
   readonly #session: FetchContext
   readonly #operation: FetchOperation
 
-  constructor(
-    services: Services,
-    context: RequestContext,
-    request: Request,
-    session: FetchContext,
-  ) {
+  constructor(services: Services, context: RequestContext, request: Request, session: FetchContext) {
     const { config } = services
     const { principal, clientHost, listener } = context
     const readCommitted = request.isolationLevel === READ_COMMITTED
@@ -84,10 +79,7 @@ class FetchCall implements FetchSource {
       remoteWaitMs: config['remote.fetch.max.wait.ms'],
       minBytes: Math.min(request.minBytes, maxBytes),
       maxBytes,
-      targetBytes:
-        session.state === 'sessionless'
-          ? Infinity
-          : Math.max(SESSION_TARGET_BYTES, request.minBytes),
+      targetBytes: session.state === 'sessionless' ? Infinity : Math.max(SESSION_TARGET_BYTES, request.minBytes),
       readCommitted,
     }
     this.#services = services

@@ -53,8 +53,7 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
   /** Undefined: the asker may know the group or the transactional id. */
   #refusalOf(context: RequestContext, keyType: number, key: string): ErrorCode | undefined {
     const { authorizer } = this.#services
-    const mayKnow = (resource: AclResource): boolean =>
-      authorizer.allows(context, AclOperation.describe, resource, key)
+    const mayKnow = (resource: AclResource): boolean => authorizer.allows(context, AclOperation.describe, resource, key)
     if (keyType === GROUP && !mayKnow(AclResource.group)) {
       return ErrorCode.GROUP_AUTHORIZATION_FAILED
     }
@@ -74,8 +73,7 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
     const tooEarly = keyType === TRANSACTION ? await this.#refusalByLevel(context, key) : undefined
     if (tooEarly !== undefined) return tooEarly
     const { groups, transactions, controller, cluster } = this.#services
-    const [coordinator, topicName] =
-      keyType === GROUP ? [groups, OFFSETS_TOPIC] : [transactions, TRANSACTIONS_TOPIC]
+    const [coordinator, topicName] = keyType === GROUP ? [groups, OFFSETS_TOPIC] : [transactions, TRANSACTIONS_TOPIC]
     const { errorCode, errorMessage, partition } = await coordinator.findCoordinator(key)
     if (errorCode !== ErrorCode.NONE) return refused(key, errorCode, errorMessage)
     await untilOpen(this.#services, [topicName])

@@ -37,11 +37,7 @@ type HandlerOf<Name extends keyof GroupApi> = GroupApi[Name] extends (
   ? ApiHandler<Request, Response>
   : never
 
-type Failed<Request, Response> = (
-  request: Request,
-  errorCode: ErrorCode,
-  context: RequestContext,
-) => Response
+type Failed<Request, Response> = (request: Request, errorCode: ErrorCode, context: RequestContext) => Response
 
 export function groupRequestContext(context: RequestContext): GroupRequestContext {
   const { clientId, clientHost, version } = context
@@ -104,15 +100,7 @@ async function describeGroups(
   return {
     groups: described.map((group) =>
       group.errorCode === 0
-        ? {
-            ...group,
-            authorizedOperations: authorizedOperations(
-              authorizer,
-              context,
-              resource,
-              group.groupId,
-            ),
-          }
+        ? { ...group, authorizedOperations: authorizedOperations(authorizer, context, resource, group.groupId) }
         : group,
     ),
   }
@@ -139,18 +127,8 @@ async function deleteGroups(
   return { results }
 }
 
-function undescribed(
-  groupId: string,
-  errorCode: ErrorCode,
-): DescribeGroupsResponse['groups'][number] {
-  return {
-    errorCode,
-    groupId,
-    groupState: '',
-    protocolType: '',
-    protocolData: '',
-    members: [],
-  }
+function undescribed(groupId: string, errorCode: ErrorCode): DescribeGroupsResponse['groups'][number] {
+  return { errorCode, groupId, groupState: '', protocolType: '', protocolData: '', members: [] }
 }
 
 export function groupApiHandlers(services: GroupServices): {
@@ -202,19 +180,12 @@ export function groupApiHandlers(services: GroupServices): {
     heartbeat: inGroup(
       read,
       (request, _, as) => groups.heartbeat(request, as),
-      (_request, errorCode) => ({
-        throttleTimeMs: 0,
-        errorCode,
-      }),
+      (_request, errorCode) => ({ throttleTimeMs: 0, errorCode }),
     ),
     leaveGroup: inGroup(
       read,
       (request, _, as) => groups.leaveGroup(request, as),
-      (_request, errorCode) => ({
-        throttleTimeMs: 0,
-        errorCode,
-        members: [],
-      }),
+      (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, members: [] }),
     ),
     offsetCommit: { ...inGroup(read, offsets.commit, refusedCommit), notes: COMMIT_NOTES },
     offsetFetch: handler(offsets.fetch, fetchFailed),
@@ -231,9 +202,6 @@ export function groupApiHandlers(services: GroupServices): {
       throttleTimeMs: 0,
       results: request.groupsNames.map((groupId) => ({ groupId, errorCode })),
     })),
-    offsetDelete: inGroup(AclOperation.delete, offsets.delete, (_request, errorCode) => ({
-      errorCode,
-      topics: [],
-    })),
+    offsetDelete: inGroup(AclOperation.delete, offsets.delete, (_request, errorCode) => ({ errorCode, topics: [] })),
   }
 }

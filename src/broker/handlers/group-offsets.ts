@@ -58,11 +58,7 @@ export class GroupOffsets {
       refusalOf: ({ name, topicId, partitions }) =>
         this.#mayUse(context, read, { name, topicId })
           ? undefined
-          : {
-              name,
-              topicId,
-              partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })),
-            },
+          : { name, topicId, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode })) },
       act: async (allowed) => {
         const answer = await this.#groups.offsetCommit({ ...request, topics: allowed }, as)
         return answer.topics
@@ -78,10 +74,7 @@ export class GroupOffsets {
     answers: OffsetCommitResponse['topics'],
   ): void {
     const keyOf = (
-      {
-        name = '',
-        topicId = ZERO_UUID,
-      }: Pick<OffsetCommitResponse['topics'][number], 'name' | 'topicId'>,
+      { name = '', topicId = ZERO_UUID }: Pick<OffsetCommitResponse['topics'][number], 'name' | 'topicId'>,
       index: number,
     ): string => `${this.#nameOf(context, { name, topicId })}-${index}`
     const errors = new Map(
@@ -115,18 +108,9 @@ export class GroupOffsets {
       refusalOf: ({ name, partitions }) =>
         this.#mayUse(context, AclOperation.read, { name, topicId: ZERO_UUID })
           ? undefined
-          : {
-              name,
-              partitions: partitions.map(({ partitionIndex }) => ({
-                partitionIndex,
-                errorCode: refused,
-              })),
-            },
+          : { name, partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: refused })) },
       act: async (allowed) => {
-        const answer = await this.#groups.offsetDelete(
-          { ...request, topics: allowed },
-          asCoordinator,
-        )
+        const answer = await this.#groups.offsetDelete({ ...request, topics: allowed }, asCoordinator)
         outcome = answer.errorCode
         return answer.topics
       },
@@ -170,8 +154,7 @@ export class GroupOffsets {
   ): Promise<readonly FetchedGroup[]> {
     const errorCode = ErrorCode.GROUP_AUTHORIZATION_FAILED
     return forAllowed<GroupAsked, FetchedGroup>(request.groups, {
-      refusalOf: ({ groupId }) =>
-        this.#mayKnow(context, groupId) ? undefined : { groupId, topics: [], errorCode },
+      refusalOf: ({ groupId }) => (this.#mayKnow(context, groupId) ? undefined : { groupId, topics: [], errorCode }),
       act: async (allowed) => {
         const views = allowed.map(({ topics }) => this.#visible(context, topics))
         const groups = allowed.map((group, i) => ({ ...group, topics: views[i]!.asked }))
@@ -186,10 +169,7 @@ export class GroupOffsets {
   }
 
   /** What may be asked for of `topics`, and what makes a whole answer of what is told of that. Null: of all topics. */
-  #visible<Topic extends TopicAsked>(
-    context: RequestContext,
-    topics: readonly Topic[] | null,
-  ): Visible<Topic> {
+  #visible<Topic extends TopicAsked>(context: RequestContext, topics: readonly Topic[] | null): Visible<Topic> {
     const errorOf = (topic: TopicName): ErrorCode | undefined => {
       if (!this.#mayUse(context, AclOperation.describe, topic)) {
         return ErrorCode.TOPIC_AUTHORIZATION_FAILED
@@ -200,12 +180,8 @@ export class GroupOffsets {
     }
     if (topics === null) {
       const asked = quietly(this.#services.authorizer)
-      const isTold = (name: string): boolean =>
-        asked.allows(context, AclOperation.describe, AclResource.topic, name)
-      return {
-        asked: null,
-        complete: (told) => told.filter(({ name = '' }) => isTold(name)),
-      }
+      const isTold = (name: string): boolean => asked.allows(context, AclOperation.describe, AclResource.topic, name)
+      return { asked: null, complete: (told) => told.filter(({ name = '' }) => isTold(name)) }
     }
     const errors = topics.map(errorOf)
     const refusals = topics.flatMap((topic, i) => {
@@ -213,10 +189,7 @@ export class GroupOffsets {
       return error === undefined ? [] : [refusedTopic(topic, error)]
     })
     if (refusals.length === 0) return { asked: topics, complete: (told) => told }
-    return {
-      asked: topics.filter((_, i) => errors[i] === undefined),
-      complete: (told) => [...told, ...refusals],
-    }
+    return { asked: topics.filter((_, i) => errors[i] === undefined), complete: (told) => [...told, ...refusals] }
   }
 
   /** A restore gives groups their positions, also where members wait for them. */
@@ -256,10 +229,7 @@ export class GroupOffsets {
   }
 
   /** Undefined: the node knows no topic of the id. */
-  #nameOf(
-    { version }: RequestContext,
-    { name, topicId = ZERO_UUID }: TopicName,
-  ): string | undefined {
+  #nameOf({ version }: RequestContext, { name, topicId = ZERO_UUID }: TopicName): string | undefined {
     const byId = version >= TOPIC_IDS_SINCE && topicId !== ZERO_UUID
     return byId ? this.#services.controller.image.topicsById.get(topicId)?.name : name
   }
@@ -291,10 +261,7 @@ interface RefusedTopic extends Required<TopicName> {
   }[]
 }
 
-function refusedTopic(
-  { name, topicId = ZERO_UUID, partitionIndexes }: TopicAsked,
-  errorCode: ErrorCode,
-): RefusedTopic {
+function refusedTopic({ name, topicId = ZERO_UUID, partitionIndexes }: TopicAsked, errorCode: ErrorCode): RefusedTopic {
   const partitions = partitionIndexes.map((partitionIndex) => ({
     partitionIndex,
     committedOffset: -1,

@@ -39,10 +39,7 @@ export class IncrementalAlterConfigsHandler implements ApiHandler<Request, Respo
   }
 
   failed(request: Request, error: ErrorCode): Response {
-    return {
-      throttleTimeMs: 0,
-      responses: request.resources.map((resource) => refused(resource, error)),
-    }
+    return { throttleTimeMs: 0, responses: request.resources.map((resource) => refused(resource, error)) }
   }
 }
 

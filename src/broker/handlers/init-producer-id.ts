@@ -46,25 +46,13 @@ export class InitProducerIdHandler implements ApiHandler<Request, Response> {
     }
     const next = await this.#services.producerIds.next()
     if (next.kind === 'failed') return this.failed(request, next.error)
-    return {
-      throttleTimeMs: 0,
-      errorCode: ErrorCode.NONE,
-      producerId: next.producerId,
-      producerEpoch: 0,
-    }
+    return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, producerId: next.producerId, producerEpoch: 0 }
   }
 
-  async #initTransactions(
-    context: RequestContext,
-    request: Request,
-    id: string,
-  ): Promise<Response> {
+  async #initTransactions(context: RequestContext, request: Request, id: string): Promise<Response> {
     const { producerId, producerEpoch, transactionTimeoutMs: timeoutMs } = request
     const expected = producerId === -1 ? undefined : { producerId, producerEpoch }
-    const { errorCode, producer } = await this.#services.transactions.init(id, {
-      timeoutMs,
-      expected,
-    })
+    const { errorCode, producer } = await this.#services.transactions.init(id, { timeoutMs, expected })
     if (producer !== undefined) return { throttleTimeMs: 0, errorCode, ...producer }
     return this.failed(request, fencedErrorFor(errorCode, context.version, FENCED_SINCE))
   }

@@ -24,8 +24,7 @@ const TYPES: readonly number[] = [
 const TYPES_SINCE = 1
 
 export class ListConfigResourcesHandler implements ApiHandler<Request, Response> {
-  readonly notes =
-    'Lists topics, brokers and the groups that have configs; no other resource type has configs.'
+  readonly notes = 'Lists topics, brokers and the groups that have configs; no other resource type has configs.'
   readonly #services: Services
 
   constructor(services: Services) {
@@ -40,9 +39,7 @@ export class ListConfigResourcesHandler implements ApiHandler<Request, Response>
     }
     const { topics, brokers, groupConfigs } = this.#services.controller.image
     const named = (resourceType: number, names: Iterable<string>) =>
-      types.has(resourceType)
-        ? [...names].map((resourceName) => ({ resourceName, resourceType }))
-        : []
+      types.has(resourceType) ? [...names].map((resourceName) => ({ resourceName, resourceType })) : []
     return {
       throttleTimeMs: 0,
       errorCode: ErrorCode.NONE,

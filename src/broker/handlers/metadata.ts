@@ -40,10 +40,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
     if (all) {
       return this.#whenLed(() => this.#respond(context, request, this.#allTopics(context, request)))
     }
-    if (
-      context.version < 12 &&
-      topics.some(({ topicId, name }) => topicId !== ZERO_UUID || name === null)
-    ) {
+    if (context.version < 12 && topics.some(({ topicId, name }) => topicId !== ZERO_UUID || name === null)) {
       return this.failed(request, ErrorCode.INVALID_REQUEST, context)
     }
     const missing = this.#missing(context, request, topics)
@@ -103,8 +100,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
   #creatable(context: RequestContext, missing: readonly string[]): readonly string[] {
     const { authorizer } = this.#services
     const { create } = AclOperation
-    if (missing.length === 0 || allowsOnCluster(quietly(authorizer), context, create))
-      return missing
+    if (missing.length === 0 || allowsOnCluster(quietly(authorizer), context, create)) return missing
     return missing.filter((name) => authorizer.allows(context, create, AclResource.topic, name))
   }
 
@@ -167,8 +163,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
     const { authorizer } = this.#services
     const { topic: resource } = AclResource
     const { listener, version } = context
-    const on =
-      version < 6 ? { listener, unreachable: ErrorCode.LEADER_NOT_AVAILABLE } : { listener }
+    const on = version < 6 ? { listener, unreachable: ErrorCode.LEADER_NOT_AVAILABLE } : { listener }
     return {
       errorCode: ErrorCode.NONE,
       name: topic.name,
@@ -197,10 +192,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
 }
 
 /** Those that are missing, and that the asker may not create. */
-function refusalsOf(
-  missing: readonly string[],
-  creatable: readonly string[],
-): ReadonlyMap<string, ErrorCode> {
+function refusalsOf(missing: readonly string[], creatable: readonly string[]): ReadonlyMap<string, ErrorCode> {
   if (missing.length === creatable.length) return new Map()
   const may = new Set(creatable)
   const others = missing.filter((name) => !may.has(name))
@@ -213,7 +205,5 @@ function refused(name: string | null, topicId: string, errorCode: ErrorCode): To
 
 /** As Kafka: a name that no topic can have is told apart from one that does not exist. */
 function unknownName(name: string): ErrorCode {
-  return topicNameProblem(name) === undefined
-    ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-    : ErrorCode.INVALID_TOPIC_EXCEPTION
+  return topicNameProblem(name) === undefined ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.INVALID_TOPIC_EXCEPTION
 }

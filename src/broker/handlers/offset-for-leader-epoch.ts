@@ -27,19 +27,13 @@ export class OffsetForLeaderEpochHandler implements ApiHandler<Request, Response
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Kafka's own nodes ask so, too: a right on the cluster stands for one on each topic.
-    const isNode = allowsOnCluster(
-      quietly(this.#services.authorizer),
-      context,
-      AclOperation.clusterAction,
-    )
+    const isNode = allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
     const find = (name: AskedPartition) =>
       findPartition(this.#services, context, isNode ? undefined : AclOperation.describe, name)
     const topics = request.topics.map(async ({ topic, partitions }) => ({
       topic,
       partitions: await Promise.all(
-        partitions.map((asked) =>
-          answer(find({ topic, topicId: ZERO_UUID, index: asked.partition }), asked),
-        ),
+        partitions.map((asked) => answer(find({ topic, topicId: ZERO_UUID, index: asked.partition }), asked)),
       ),
     }))
     return { throttleTimeMs: 0, topics: await Promise.all(topics) }

@@ -23,11 +23,7 @@ async function opened(t: TestContext, answer: () => Promise<TransactionJoinResul
     return answer()
   })
   const client = await rig.connect()
-  const send = async (
-    version: number,
-    baseSequence: number,
-    transactionalId: string | null = 'id',
-  ) => {
+  const send = async (version: number, baseSequence: number, transactionalId: string | null = 'id') => {
     const producer = { producerId: 1, producerEpoch: 0, baseSequence }
     const request = produceRequest('topic', batchOf(['v'], { producer, transactional: true }))
     const { responses } = await client.send(APIS.Produce, version, { ...request, transactionalId })
@@ -57,15 +53,9 @@ test('pipelined batches wait for one join and not for each commit; the marker wa
     [[false, partition.topicId]],
   )
   const reader = await rig.connect()
-  const polled = reader.send(
-    APIS.Fetch,
-    11,
-    fetchRequest('topic', 0, { isolationLevel: 1, maxWaitMs: 60_000 }),
-  )
+  const polled = reader.send(APIS.Fetch, 11, fetchRequest('topic', 0, { isolationLevel: 1, maxWaitMs: 60_000 }))
   const other = await rig.connect()
-  const described = await other.send(APIS.DescribeProducers, 0, {
-    topics: [{ name: 'topic', partitionIndexes: [0] }],
-  })
+  const described = await other.send(APIS.DescribeProducers, 0, { topics: [{ name: 'topic', partitionIndexes: [0] }] })
   assert.equal(described.topics[0]?.partitions[0]?.activeProducers[0]?.currentTxnStartOffset, 0)
   await endAt(partition, 2, { committed: false })
   const fetched = (await polled).responses[0]!.partitions[0]!
@@ -79,9 +69,7 @@ test('pipelined batches wait for one join and not for each commit; the marker wa
 
 test('a failed join gets the code that the version knows, and a batch without an id is unauthorized', async (t) => {
   let errorCode: ErrorCode = ErrorCode.TRANSACTION_ABORTABLE
-  const { joins, send, partition } = await opened(t, () =>
-    Promise.resolve({ kind: 'refused', errorCode }),
-  )
+  const { joins, send, partition } = await opened(t, () => Promise.resolve({ kind: 'refused', errorCode }))
   assert.equal((await send(11, 0)).errorCode, ErrorCode.TRANSACTION_ABORTABLE)
   assert.equal((await send(10, 0)).errorCode, ErrorCode.INVALID_TXN_STATE)
   errorCode = ErrorCode.COORDINATOR_NOT_AVAILABLE

@@ -7,28 +7,17 @@ import type { produce } from '../../protocol/messages/produce.ts'
 import { shortened } from '../../security/audit.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
-import {
-  Accepted,
-  CLOSE_CONNECTION,
-  type Handled,
-  type Outcome,
-  type RequestContext,
-} from '../handler.ts'
+import { Accepted, CLOSE_CONNECTION, type Handled, type Outcome, type RequestContext } from '../handler.ts'
 import { ProduceHolds } from '../produce/holds.ts'
 import { isTransactional, needsPreparation, prepare } from '../produce/prepare.ts'
-import {
-  type Prepared,
-  ProduceOperation,
-  type ProduceServices,
-} from '../produce/produce-operation.ts'
+import { type Prepared, ProduceOperation, type ProduceServices } from '../produce/produce-operation.ts'
 import type { Services } from '../services.ts'
 
 type Request = RequestOf<typeof produce>
 type Response = ResponseInputOf<typeof produce>
 
 const LOG_INTERVAL_MS = 10_000
-const ACKS_0_FAILED =
-  'an acks=0 request failed: its records were not stored and its connection is closed'
+const ACKS_0_FAILED = 'an acks=0 request failed: its records were not stored and its connection is closed'
 
 export class ProduceHandler implements ApiHandler<Request, Response> {
   readonly notes =
@@ -94,10 +83,7 @@ export class ProduceHandler implements ApiHandler<Request, Response> {
     return authorizer.allows(context, write, AclResource.transactionalId, transactionalId)
   }
 
-  #append(
-    operation: ProduceOperation,
-    prepared?: Prepared,
-  ): Outcome<Response> | Accepted<Response> {
+  #append(operation: ProduceOperation, prepared?: Prepared): Outcome<Response> | Accepted<Response> {
     operation.append(prepared)
     const rejected = operation.firstRejected
     if (operation.acks === 0 && rejected !== undefined) {

@@ -19,10 +19,7 @@ export class RenewDelegationTokenHandler implements ApiHandler<Request, Response
     this.#services = services
   }
 
-  handle(
-    context: RequestContext,
-    { hmac: secret, renewPeriodMs: afterMs }: Request,
-  ): Promise<Response> {
+  handle(context: RequestContext, { hmac: secret, renewPeriodMs: afterMs }: Request): Promise<Response> {
     return changeToken(this.#services, context, { secret, change: 'renew', afterMs })
   }
 

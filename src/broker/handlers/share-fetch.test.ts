@@ -31,16 +31,13 @@ async function queue(
   broker: Record<string, string> = {},
   topic = 'jobs',
 ) {
-  const rig = await rigFor(t, {
-    configs: { 'share.coordinator.state.topic.num.partitions': '1', ...broker },
-  })
+  const rig = await rigFor(t, { configs: { 'share.coordinator.state.topic.num.partitions': '1', ...broker } })
   const topicId = await rig.createTopic(topic)
-  const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', ...group }).map(
-    ([name, value]) => ({ name, value }),
-  )
-  const [altered] = await rig.controller.alterConfigs([
-    { resourceType: 32, resourceName: 'g', configs },
-  ])
+  const configs = Object.entries({ 'share.auto.offset.reset': 'earliest', ...group }).map(([name, value]) => ({
+    name,
+    value,
+  }))
+  const [altered] = await rig.controller.alterConfigs([{ resourceType: 32, resourceName: 'g', configs }])
   assert.equal(altered?.errorCode, 0)
   const { share, partitions } = rig.broker
   const reset = async (stateEpoch: number, startOffset: number): Promise<void> => {
@@ -75,15 +72,7 @@ test('consumers share a partition, and only the holder of a lock acknowledges', 
   assert.equal(await one.acquire({ acks: [[0, 1, RELEASE, REJECT]] }), '0-0#2 4-4#1')
   assert.equal(await two.acknowledge([[2, 3, ACCEPT]]), 'NONE')
   assert.partialDeepStrictEqual(await figures(), {
-    ...{
-      startOffset: 0,
-      endOffset: 5,
-      lag: 2,
-      waiting: 0,
-      inFlight: 2,
-      redelivered: 1,
-      archived: 1,
-    },
+    ...{ startOffset: 0, endOffset: 5, lag: 2, waiting: 0, inFlight: 2, redelivered: 1, archived: 1 },
   })
 })
 
@@ -111,10 +100,7 @@ test('waiting consumers are served in the order of their arrival, from `latest`,
   const fetches: Promise<string>[] = []
   for (const memberId of ['one', 'two']) {
     fetches.push((await member(memberId)).acquire({ minBytes: 100, maxRecords: 2 }))
-    await until(
-      async () =>
-        rig.broker.stats().waiting === fetches.length && (await figures()).startOffset === 1,
-    )
+    await until(async () => rig.broker.stats().waiting === fetches.length && (await figures()).startOffset === 1)
   }
   for (const value of ['a', 'b', 'c', 'd']) await send(value)
   assert.deepEqual(await Promise.all(fetches), ['1-2#1', '3-4#1'])
@@ -139,10 +125,7 @@ test('sessions check their epoch, and are limited', async (t) => {
   assert.equal((await two.fetch({ acks: [[0, 0, ACCEPT]] })).error, 'INVALID_REQUEST')
   await one.acquire(AT_ONCE)
   assert.equal((await one.fetch({ shareSessionEpoch: 7 })).error, 'INVALID_SHARE_SESSION_EPOCH')
-  assert.equal(
-    (await two.fetch({ ...AT_ONCE, shareSessionEpoch: 0 })).error,
-    'SHARE_SESSION_LIMIT_REACHED',
-  )
+  assert.equal((await two.fetch({ ...AT_ONCE, shareSessionEpoch: 0 })).error, 'SHARE_SESSION_LIMIT_REACHED')
 })
 
 test('a new leader epoch ends the locks and keeps the acceptances; a reset fences the leader', async (t) => {
@@ -181,20 +164,12 @@ test('a rejected record is archived only once its dead letter is committed', asy
   await one.acquire()
   assert.equal(await one.acknowledge([[0, 1, ACCEPT, REJECT]], { shareSessionEpoch: -1 }), 'NONE')
   await until(async () => (await figures()).deadLetterError?.includes('does not exist') === true)
-  assert.partialDeepStrictEqual(await figures(), {
-    startOffset: 1,
-    awaitingDeadLetter: 1,
-    archived: 0,
-  })
+  assert.partialDeepStrictEqual(await figures(), { startOffset: 1, awaitingDeadLetter: 1, archived: 0 })
   await rig.createTopic('dlq.jobs', { configs: { 'errors.deadletterqueue.group.enable': 'true' } })
   await until(async () => (await figures()).startOffset === 2)
   assert.partialDeepStrictEqual(await figures(), { lag: 0, archived: 1, deadLettered: 1 })
   const { log } = rig.broker.partitions.get('dlq.jobs', 0)!
-  const { chunks } = await log.read({
-    from: asOffset(0),
-    below: log.highWatermark,
-    maxBytes: 10_000,
-  })
+  const { chunks } = await log.read({ from: asOffset(0), below: log.highWatermark, maxBytes: 10_000 })
   const text = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString()
   const letters = chunks.flatMap((chunk) => [...dataRecordsIn(chunk)])
   assert.deepEqual(
@@ -232,10 +207,7 @@ test('a leader that cannot confirm its leadership delivers nothing', async (t) =
   const one = await member('one')
   assert.equal(await one.acquire({ maxRecords: 1, shareAcquireMode: 1 }), '0-0#1')
   t.mock.method(log, 'readBarrier', async () => ({ kind: 'unknown', reason: 'quorum-lost' }))
-  assert.partialDeepStrictEqual(await one.fetch(), {
-    error: 'NOT_LEADER_OR_FOLLOWER',
-    acquired: '',
-  })
+  assert.partialDeepStrictEqual(await one.fetch(), { error: 'NOT_LEADER_OR_FOLLOWER', acquired: '' })
 })
 
 test('`by_duration` starts at the first record that is young enough', async (t) => {
@@ -270,10 +242,7 @@ test('naming a dead-letter topic needs the right to write to it', async (t) => {
     ['', 'NONE'],
   ] as const) {
     const configs = [{ name: 'errors.deadletterqueue.topic.name', configOperation: 0, value }]
-    const request = {
-      resources: [{ resourceType: 32, resourceName: 'g', configs }],
-      validateOnly: false,
-    }
+    const request = { resources: [{ resourceType: 32, resourceName: 'g', configs }], validateOnly: false }
     const results = [
       await client.send(APIS.AlterConfigs, 2, request),
       await client.send(APIS.IncrementalAlterConfigs, 1, request),

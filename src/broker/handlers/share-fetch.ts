@@ -93,10 +93,7 @@ export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse
   }
 }
 
-export class ShareAcknowledgeHandler implements ApiHandler<
-  AcknowledgeRequest,
-  AcknowledgeResponse
-> {
+export class ShareAcknowledgeHandler implements ApiHandler<AcknowledgeRequest, AcknowledgeResponse> {
   readonly notes =
     'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
     '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`.'
@@ -118,11 +115,7 @@ export class ShareAcknowledgeHandler implements ApiHandler<
     return refusedResponse({ errorCode, errorMessage: null })
   }
 
-  #respond(
-    context: RequestContext,
-    member: Member,
-    result: ShareRequestResult,
-  ): AcknowledgeResponse {
+  #respond(context: RequestContext, member: Member, result: ShareRequestResult): AcknowledgeResponse {
     if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
     const leaders = new CurrentLeaders(this.#services.cluster, context)
     const responses = byTopic(result, (one) => ({
@@ -147,8 +140,7 @@ function identify(
     const errorMessage = `Share groups need feature level ${Level.SHARE_GROUPS}. Upgrade all nodes of the cluster.`
     return { errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage }
   }
-  if (groupId === null)
-    return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'The request has no group id.' }
+  if (groupId === null) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: 'The request has no group id.' }
   if (!authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
     return { errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED, errorMessage: null }
   }
@@ -172,11 +164,7 @@ function callerOf(services: Services, context: RequestContext, { groupId }: Memb
         services.controller.image.accessRules !== accessRules &&
         !services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)
       if (isRevoked) return ErrorCode.TOPIC_AUTHORIZATION_FAILED
-      const found = findPartition(services, context, AclOperation.read, {
-        topic: '',
-        topicId,
-        index,
-      })
+      const found = findPartition(services, context, AclOperation.read, { topic: '', topicId, index })
       return typeof found === 'number' ? found : new PartitionShareSource(found, services)
     },
     mayFetch: (bytes) => context.charge?.mayFetch(bytes) !== false,
@@ -193,10 +181,7 @@ function refusedResponse({ errorCode, errorMessage }: ShareOutcome) {
   return { errorCode, errorMessage, acquisitionLockTimeoutMs: 0, responses: [], nodeEndpoints: [] }
 }
 
-function byTopic<Data>(
-  { partitions }: ShareRequestResult,
-  dataOf: (one: SharePartitionResult) => Data,
-) {
+function byTopic<Data>({ partitions }: ShareRequestResult, dataOf: (one: SharePartitionResult) => Data) {
   const topics = Map.groupBy(partitions, ({ topicId }) => topicId)
   return Array.from(topics, ([topicId, ofTopic]) => ({ topicId, partitions: ofTopic.map(dataOf) }))
 }

@@ -45,10 +45,6 @@ export function describePartition(
   }
 }
 
-export function describePartitions(
-  cluster: ClusterView,
-  on: DescribedOn,
-  topic: TopicImage,
-): PartitionDescription[] {
+export function describePartitions(cluster: ClusterView, on: DescribedOn, topic: TopicImage): PartitionDescription[] {
   return topic.partitions.map((_, index) => describePartition(cluster, on, topic, index))
 }

@@ -24,10 +24,7 @@ const LOAD_IN_PROGRESS_SINCE = 2
 
 const { read, write } = AclOperation
 
-export class TxnOffsetCommitHandler implements ApiHandler<
-  TxnOffsetCommitRequest,
-  OffsetCommitResponse
-> {
+export class TxnOffsetCommitHandler implements ApiHandler<TxnOffsetCommitRequest, OffsetCommitResponse> {
   readonly notes =
     'Leader epochs are stored as for OffsetCommit. A pending offset stops being unstable as soon as a later commit of its ' +
     'partition has replaced it.'
@@ -38,15 +35,11 @@ export class TxnOffsetCommitHandler implements ApiHandler<
     this.#services = services
     this.#port = {
       appenderOf: (index) => services.partitions.get(OFFSETS_TOPIC, index)?.transactions,
-      join: (join) =>
-        services.transactions.join({ ...join, topic: OFFSETS_TOPIC, topicId: ZERO_UUID }),
+      join: (join) => services.transactions.join({ ...join, topic: OFFSETS_TOPIC, topicId: ZERO_UUID }),
     }
   }
 
-  async handle(
-    context: RequestContext,
-    request: TxnOffsetCommitRequest,
-  ): Promise<OffsetCommitResponse> {
+  async handle(context: RequestContext, request: TxnOffsetCommitRequest): Promise<OffsetCommitResponse> {
     const { authorizer, controller } = this.#services
     if (!authorizer.allows(context, write, AclResource.transactionalId, request.transactionalId)) {
       return refusedCommit(request, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
@@ -54,8 +47,7 @@ export class TxnOffsetCommitHandler implements ApiHandler<
     if (!authorizer.allows(context, read, AclResource.group, request.groupId)) {
       return refusedCommit(request, ErrorCode.GROUP_AUTHORIZATION_FAILED)
     }
-    const mayCommit = (name: string): boolean =>
-      authorizer.allows(context, read, AclResource.topic, name)
+    const mayCommit = (name: string): boolean => authorizer.allows(context, read, AclResource.topic, name)
     const byId = context.version >= TXN_OFFSET_TOPIC_IDS_SINCE
     let hasUnknownIds = false
     const topics = await forAllowed(request.topics, {
@@ -66,8 +58,7 @@ export class TxnOffsetCommitHandler implements ApiHandler<
         return refusedCommit({ topics: [topic] }, ErrorCode.TOPIC_AUTHORIZATION_FAILED).topics[0]
       },
       // The coordinator checks a topic that is not in this node's metadata yet.
-      act: (allowed) =>
-        this.#commit(context, { ...request, topics: allowed }, hasUnknownIds ? { mayCommit } : {}),
+      act: (allowed) => this.#commit(context, { ...request, topics: allowed }, hasUnknownIds ? { mayCommit } : {}),
     })
     return { topics }
   }

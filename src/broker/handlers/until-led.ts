@@ -30,9 +30,7 @@ export function electionsOf(
     return new VoterSet(membershipOf(partition).voters).hasQuorum((node) => cluster.isUp(node))
   }
   const left = topics.flatMap(({ topicId = '', partitions }) =>
-    partitions
-      .filter((one) => isElecting(topicId, one))
-      .map(({ partitionIndex }) => ({ topicId, partitionIndex })),
+    partitions.filter((one) => isElecting(topicId, one)).map(({ partitionIndex }) => ({ topicId, partitionIndex })),
   )
   if (left.length === 0) return undefined
   return () => {

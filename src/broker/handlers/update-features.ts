@@ -26,19 +26,15 @@ export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { featureUpdates, validateOnly } = request
-    const updates = featureUpdates.map(
-      ({ feature, maxVersionLevel, allowDowngrade, upgradeType }) => ({
-        feature,
-        maxVersionLevel,
-        upgradeType: allowDowngrade ? UpgradeType.safeDowngrade : upgradeType,
-      }),
-    )
+    const updates = featureUpdates.map(({ feature, maxVersionLevel, allowDowngrade, upgradeType }) => ({
+      feature,
+      maxVersionLevel,
+      upgradeType: allowDowngrade ? UpgradeType.safeDowngrade : upgradeType,
+    }))
     const { controller } = this.#services
     const { errorCode, errorMessage } = await controller.updateFeatures(updates, { validateOnly })
     if (!validateOnly) {
-      const asked = updates.map(
-        (one) => [`${one.feature}=${one.maxVersionLevel}`, errorCode] as const,
-      )
+      const asked = updates.map((one) => [`${one.feature}=${one.maxVersionLevel}`, errorCode] as const)
       logChange(this.#services, context, 'featuresUpdated', asked)
     }
     return answer(request, errorCode, errorMessage)
@@ -50,11 +46,7 @@ export class UpdateFeaturesHandler implements ApiHandler<Request, Response> {
 }
 
 /** All or none are done, so each has the same result. */
-function answer(
-  { featureUpdates }: Request,
-  errorCode: ErrorCode,
-  errorMessage: string | null,
-): Response {
+function answer({ featureUpdates }: Request, errorCode: ErrorCode, errorMessage: string | null): Response {
   const results = featureUpdates.map(({ feature }) => ({ feature, errorCode, errorMessage }))
   return { throttleTimeMs: 0, errorCode, errorMessage, results }
 }

@@ -10,10 +10,7 @@ interface BearerServices {
   readonly tokenKeys: TokenKeys
 }
 
-export async function bearerStep(
-  { configs, tokenKeys }: BearerServices,
-  message: Uint8Array,
-): Promise<Step> {
+export async function bearerStep({ configs, tokenKeys }: BearerServices, message: Uint8Array): Promise<Step> {
   const inForce = configs('OAUTHBEARER')
   const url = inForce['sasl.oauthbearer.jwks.endpoint.url']
   const bearer = readBearerToken(message)
@@ -28,10 +25,7 @@ export async function bearerStep(
     skewMs: inForce['sasl.oauthbearer.clock.skew.seconds'] * 1000,
   }
   let verdict = await (await tokenKeys.known())?.verify(bearer.token, rules)
-  if (
-    verdict === undefined ||
-    (verdict !== 'unchecked' && !verdict.ok && verdict.mayBeNewer === true)
-  ) {
+  if (verdict === undefined || (verdict !== 'unchecked' && !verdict.ok && verdict.mayBeNewer === true)) {
     const newer = await tokenKeys.newer()
     if (newer === undefined) {
       const why = 'the token is not signed by a cached key, and the JWKS can not be read'

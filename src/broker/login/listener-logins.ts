@@ -18,10 +18,7 @@ export class ListenerLogins {
   readonly #metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>
   readonly #listeners = new Map<string, ListenerSasl>()
 
-  constructor(
-    env: TokenKeysEnv,
-    metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>,
-  ) {
+  constructor(env: TokenKeysEnv, metadata: Pick<MetadataView, 'brokerConfigs' | 'brokerConfigLayers'>) {
     this.#env = env
     this.#metadata = metadata
   }
@@ -29,9 +26,7 @@ export class ListenerLogins {
   /** Called once for each SASL listener, before `start`. */
   add(listener: string): ListenerSasl {
     const { staticBroker } = this.#metadata.brokerConfigLayers()
-    const configs = listenerSaslConfigs(staticBroker, listener, () =>
-      this.#metadata.brokerConfigs(),
-    )
+    const configs = listenerSaslConfigs(staticBroker, listener, () => this.#metadata.brokerConfigs())
     const env = { ...this.#env, log: this.#env.log.child({ listener }) }
     const tokenKeys = new TokenKeys(env, () => configs('OAUTHBEARER'))
     const sasl = { configs, tokenKeys, failedLogins: new FailedLogins(this.#env) }

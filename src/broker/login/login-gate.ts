@@ -19,11 +19,7 @@ export class LoginGate implements RequestTaker {
   readonly #bytesMax: number
 
   /** `bytesMax`: of a request before the login. */
-  constructor(options: {
-    readonly login: Login
-    readonly dispatcher: RequestTaker
-    readonly bytesMax: number
-  }) {
+  constructor(options: { readonly login: Login; readonly dispatcher: RequestTaker; readonly bytesMax: number }) {
     this.#login = options.login
     this.#dispatcher = options.dispatcher
     this.#bytesMax = options.bytesMax
@@ -61,10 +57,8 @@ export class LoginGate implements RequestTaker {
     const { apiKey } = decodeRequestHead(frame)
     if (BEFORE.has(apiKey)) return
     const name = apiInfo(apiKey)?.name ?? `API ${apiKey}`
-    if (!this.#login.isDone)
-      throw new ProtocolError(`${name} was received before SASL authentication`)
-    if (this.#login.isExpired)
-      throw new ProtocolError(`${name} was received after the SASL session had expired`)
+    if (!this.#login.isDone) throw new ProtocolError(`${name} was received before SASL authentication`)
+    if (this.#login.isExpired) throw new ProtocolError(`${name} was received after the SASL session had expired`)
   }
 }
 

@@ -35,9 +35,7 @@ function world() {
   const simulation = new Simulation(1, { log: (line) => lines.push(line) })
   const env = simulation.host('node').boot()
   const provider = new IdentityProvider()
-  simulation
-    .host('id')
-    .answerHttp(443, () => ({ status: 200, headers: {}, body: provider.published }))
+  simulation.host('id').answerHttp(443, () => ({ status: 200, headers: {}, body: provider.published }))
   const texts = {
     'sasl.enabled.mechanisms': `PLAIN,OAUTHBEARER,${MECHANISM}`,
     'sasl.oauthbearer.jwks.endpoint.url': KEYS,
@@ -68,9 +66,7 @@ function world() {
   const begin = async (mechanism: string, bare = false): Promise<ErrorCode> =>
     (await simulation.settle(login.handshake(mechanism, { bare }))).errorCode
   const show = (token: Uint8Array | string) =>
-    simulation.settle(
-      login.authenticate(typeof token === 'string' ? new TextEncoder().encode(token) : token),
-    )
+    simulation.settle(login.authenticate(typeof token === 'string' ? new TextEncoder().encode(token) : token))
   return { env, lines, login, known, passwords, provider, begin, show, decoysMade: () => decoys }
 }
 
@@ -126,12 +122,7 @@ test('the node does as much for a user as for a name that nobody has', async () 
 test('a password that changes during the login lets nobody in', async () => {
   for (const after of [userWith('b'), undefined]) {
     const { known, begin, show } = world()
-    const client = new ScramClient({
-      mechanism: MECHANISM,
-      user: 'alice',
-      password: 'a',
-      nonce: 'n',
-    })
+    const client = new ScramClient({ mechanism: MECHANISM, user: 'alice', password: 'a', nonce: 'n' })
     await begin(MECHANISM)
     const first = await show(client.begin())
     if (after === undefined) known.delete('alice')

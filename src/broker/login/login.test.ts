@@ -36,10 +36,7 @@ async function loginRig(t: TestContext, configs: Readonly<Record<string, string>
   const port = rig.controller.image.brokers.get('1')!.listeners[0]!.port
   const address = { host: '127.0.0.1', port }
   const open = async (login?: ClientLogin) => {
-    const connection = await BrokerConnection.open(rig.env, address, {
-      ...CONNECTION_DEFAULTS,
-      login,
-    })
+    const connection = await BrokerConnection.open(rig.env, address, { ...CONNECTION_DEFAULTS, login })
     t.after(() => connection.close())
     return connection
   }
@@ -123,15 +120,10 @@ test('before the login nothing else is answered, nor afterwards on a listener wi
   for (const early of ['Metadata', 'Produce', 'Fetch', 'AlterUserScramCredentials'] as const) {
     const client = await rig.connect(LISTENER)
     const version = APIS[early].maxVersion
-    const versions = await client.send(APIS.ApiVersions, 3, {
-      clientSoftwareName: 'a',
-      clientSoftwareVersion: '1',
-    })
+    const versions = await client.send(APIS.ApiVersions, 3, { clientSoftwareName: 'a', clientSoftwareVersion: '1' })
     assert.ok(versions.apiKeys.some(({ apiKey }) => apiKey === APIS.SaslHandshake.key))
     // Not even its form is looked at.
-    client.write(
-      Buffer.from([0, 0, 0, 12, 0, APIS[early].key, 0, version, 0, 0, 0, 1, 255, 255, 0, 0]),
-    )
+    client.write(Buffer.from([0, 0, 0, 12, 0, APIS[early].key, 0, version, 0, 0, 0, 1, 255, 255, 0, 0]))
     await client.closed
   }
   const other = await rig.connect(LISTENER)
@@ -139,9 +131,7 @@ test('before the login nothing else is answered, nor afterwards on a listener wi
   assert.equal(refused.errorCode, ErrorCode.UNSUPPORTED_SASL_MECHANISM)
   assert.deepEqual(refused.mechanisms, LOGIN_MECHANISMS)
   await other.closed
-  const line = rig.log.lines.find(
-    ({ fields }) => fields?.['reason'] === 'the mechanism is not enabled',
-  )
+  const line = rig.log.lines.find(({ fields }) => fields?.['reason'] === 'the mechanism is not enabled')
   assert.equal(line?.fields?.['mechanism'], 'GSSAPI')
   const early = await rig.connect(LISTENER)
   const token = await early.send(APIS.SaslAuthenticate, 2, { authBytes: Buffer.from('\0a\0b') })
@@ -196,10 +186,7 @@ function bareFrames(connection: Connection) {
 }
 
 const handshake = (mechanism: string): Buffer =>
-  Buffer.concat([
-    Buffer.from([0, 17, 0, 0, 0, 0, 0, 7, 255, 255, 0, mechanism.length]),
-    Buffer.from(mechanism),
-  ])
+  Buffer.concat([Buffer.from([0, 17, 0, 0, 0, 0, 0, 7, 255, 255, 0, mechanism.length]), Buffer.from(mechanism)])
 const metadataOfNothing = Buffer.from([0, 3, 0, 1, 0, 0, 0, 8, 255, 255, 0, 0, 0, 0])
 
 test('after the handshake of version 0, bare tokens do', async (t) => {
@@ -234,12 +221,7 @@ test('whatever strangers send for a token, they are refused and nothing else hap
   const { configs } = await providerRig(t)
   const { rig, address } = await loginRig(t, configs)
   const part = (json: string): string => Buffer.from(json).toString('base64url')
-  const odd = [
-    '{"toString":1,"valueOf":1}',
-    '['.repeat(9_000) + ']'.repeat(9_000),
-    'null',
-    '"RS256"',
-  ]
+  const odd = ['{"toString":1,"valueOf":1}', '['.repeat(9_000) + ']'.repeat(9_000), 'null', '"RS256"']
   const tryOne = async (alg: string): Promise<void> => {
     const token = `${part(`{"alg":${alg},"kid":${alg}}`)}.${part('{"exp":9e9,"sub":"a"}')}.AA`
     const authBytes = Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`)

@@ -12,11 +12,7 @@ import type { FailedLogins } from '../../security/audit.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { Principal } from '../../security/principal.ts'
 import { readPlainToken, utf8 } from '../../security/sasl/plain.ts'
-import {
-  countsStill,
-  type ScramCredential,
-  type ScramMechanism,
-} from '../../security/sasl/scram-credential.ts'
+import { countsStill, type ScramCredential, type ScramMechanism } from '../../security/sasl/scram-credential.ts'
 import { ScramServer } from '../../security/sasl/scram-server.ts'
 import type { TokenSecrets } from '../token-secrets.ts'
 import { bearerStep } from './bearer-step.ts'
@@ -148,9 +144,7 @@ export class Login {
     } catch (error) {
       // Strangers send tokens: what nobody thought of must not end more than their connection.
       const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
-      this.#options.quietLog.warn('SASL authentication failed unexpectedly; please report this', {
-        cause,
-      })
+      this.#options.quietLog.warn('SASL authentication failed unexpectedly; please report this', { cause })
       await this.#refuse('an internal error', begunMs)
       return undefined
     }
@@ -205,19 +199,14 @@ export class Login {
     return counts?.() === false ? 'the credential was revoked meanwhile' : undefined
   }
 
-  async #step(
-    { scram, mechanism }: Extract<State, { kind: 'tokens' }>,
-    token: Uint8Array,
-  ): Promise<Step> {
+  async #step({ scram, mechanism }: Extract<State, { kind: 'tokens' }>, token: Uint8Array): Promise<Step> {
     if (mechanism === 'OAUTHBEARER') return bearerStep(this.#options, token)
     if (scram !== undefined) {
       const answer = scram.step(utf8(token) ?? '')
       if (answer.kind === 'refused') return answer
       const said = { token: new TextEncoder().encode(answer.text) }
       if (answer.kind === 'goes-on') return { kind: 'goes-on', ...said }
-      const shown = answer.isToken
-        ? this.#byToken(answer.user)
-        : this.#byPassword(answer.user, answer.credential)
+      const shown = answer.isToken ? this.#byToken(answer.user) : this.#byPassword(answer.user, answer.credential)
       return shown === undefined ? TOKEN_IS_GONE : { kind: 'proven', ...said, ...shown }
     }
     const login = readPlainToken(token)
@@ -265,9 +254,7 @@ export class Login {
         // Made also for who is there: else the time of the answer would tell strangers who that is. Nor may the salt tell it, were an id
         // asked for that is the name of a user.
         const decoy = decoyFor(users(), mechanism, isToken ? `\0${user}` : user)
-        const known = isToken
-          ? tokenSecrets.credentialOf(mechanism, user)
-          : users().users.get(user)?.get(mechanism)
+        const known = isToken ? tokenSecrets.credentialOf(mechanism, user) : users().users.get(user)?.get(mechanism)
         return known ?? decoy
       },
     })

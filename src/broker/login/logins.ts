@@ -10,9 +10,7 @@ export interface BegunLogin {
 }
 
 /** For each connection that asks for a login. */
-export type BeginLogin = (
-  of: Pick<LoginOptions, 'listener' | 'clientHost' | 'onDone' | 'onRefused'>,
-) => BegunLogin
+export type BeginLogin = (of: Pick<LoginOptions, 'listener' | 'clientHost' | 'onDone' | 'onRefused'>) => BegunLogin
 
 export function loginsOf(services: LoginServices, dispatcher: Dispatcher): BeginLogin {
   return (of) => {

@@ -44,11 +44,7 @@ export interface KnownUsers {
 }
 
 /** What a login is checked against: that of a user, or one that looks like it and that nothing fits. */
-function credentialFor(
-  known: KnownUsers,
-  mechanism: ScramMechanism,
-  user: string,
-): ScramCredential {
+function credentialFor(known: KnownUsers, mechanism: ScramMechanism, user: string): ScramCredential {
   return known.users.get(user)?.get(mechanism) ?? decoyFor(known, mechanism, user)
 }
 
@@ -135,10 +131,7 @@ export class PasswordChecks {
     return credential
   }
 
-  #credential(user: string): {
-    readonly mechanism: ScramMechanism
-    readonly credential: ScramCredential
-  } {
+  #credential(user: string): { readonly mechanism: ScramMechanism; readonly credential: ScramCredential } {
     const known = this.#users()
     const isOther = known.users.get(user)?.has('SCRAM-SHA-256') === false
     const mechanism = isOther ? 'SCRAM-SHA-512' : 'SCRAM-SHA-256'

@@ -19,11 +19,7 @@ export class Revocations {
   #looking: Timer | undefined
   #closed = false
 
-  constructor(
-    env: Pick<Env, 'timers' | 'log'>,
-    listeners: readonly ClientListener[],
-    longPolls: Deadlines,
-  ) {
+  constructor(env: Pick<Env, 'timers' | 'log'>, listeners: readonly ClientListener[], longPolls: Deadlines) {
     this.#env = env
     this.#listeners = listeners
     this.#longPolls = longPolls

@@ -53,32 +53,15 @@ function world(more: Readonly<Record<string, string>> = {}) {
       onDone: () => {},
       onRefused: () => {},
     })
-  const logIn = async (
-    message: Uint8Array,
-    login = open(),
-  ): Promise<'in' | 'refused' | 'comes again'> => {
+  const logIn = async (message: Uint8Array, login = open()): Promise<'in' | 'refused' | 'comes again'> => {
     await login.handshake('OAUTHBEARER', { bare: false })
     const answer = await login.authenticate(message)
     if (answer === undefined) return 'comes again'
     return answer.errorCode === 0 ? 'in' : 'refused'
   }
-  const token = (header: object = {}): Uint8Array =>
-    provider.messageFor('orders', env.clock.nowMs() + HOUR_MS, header)
+  const token = (header: object = {}): Uint8Array => provider.messageFor('orders', env.clock.nowMs() + HOUR_MS, header)
   const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
-  return {
-    simulation,
-    env,
-    requests,
-    keys,
-    provider,
-    asked,
-    server,
-    lines,
-    open,
-    logIn,
-    token,
-    pass,
-  }
+  return { simulation, env, requests, keys, provider, asked, server, lines, open, logIn, token, pass }
 }
 
 test('new keys count without a login that fails, whenever they are changed', async () => {
@@ -101,9 +84,7 @@ test('new keys count without a login that fails, whenever they are changed', asy
 })
 
 test('a login lasts from its answer on, however long the keys took', async () => {
-  const { simulation, keys, provider, open, logIn, token } = world({
-    'connections.max.reauth.ms': '1000',
-  })
+  const { simulation, keys, provider, open, logIn, token } = world({ 'connections.max.reauth.ms': '1000' })
   for (const key of ['second', 'third']) {
     provider.rotate(key)
     const login = open()
@@ -122,9 +103,7 @@ test('however many strangers come, the provider is asked every five seconds at m
   const endsMs = simulation.host('node').skewMs + 4_000_000_000_000
   for (let i = 0; i < 300; i++) {
     const header = { kid: `k${i}`, jku: 'https://id/other', x5u: 'https://id/other' }
-    void logIn(stranger.messageFor('admin', endsMs, header)).then((came) =>
-      assert.equal(came, 'refused'),
-    )
+    void logIn(stranger.messageFor('admin', endsMs, header)).then((came) => assert.equal(came, 'refused'))
     await pass(100)
   }
   assert.ok(asked.length >= 5 && asked.length <= 7, `${asked.length}`)
@@ -157,10 +136,7 @@ test('without an answer that can be used, the known keys go on, and the log says
     assert.equal(await simulation.settle(logIn(before)), 'in')
     const said = lines.filter((line) => line.includes('can not be read'))
     assert.match(said.join('\n'), reason)
-    assert.match(
-      said.join('\n'),
-      /setting=sasl.oauthbearer.jwks.endpoint.url from=https:\/\/id\/keys /,
-    )
+    assert.match(said.join('\n'), /setting=sasl.oauthbearer.jwks.endpoint.url from=https:\/\/id\/keys /)
     assert.ok(said.length <= 3)
     provider.rotate('newer')
     assert.equal(await simulation.settle(logIn(token())), 'comes again')
@@ -176,10 +152,7 @@ test('without an answer that can be used, the known keys go on, and the log says
 test('a node that takes tokens for whatever they were made says so', async () => {
   const open = world()
   open.keys.start()
-  assert.match(
-    open.lines.join(),
-    /tokens of any issuer or audience are accepted.*missing=issuer,audience/,
-  )
+  assert.match(open.lines.join(), /tokens of any issuer or audience are accepted.*missing=issuer,audience/)
   const narrow = world({
     'sasl.oauthbearer.expected.issuer': 'https://id',
     'sasl.oauthbearer.expected.audience': 'kafka',

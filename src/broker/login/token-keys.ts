@@ -128,15 +128,10 @@ export class TokenKeys {
   async #fetch(url: string): Promise<Uint8Array> {
     const { status, body } = await this.#env.outgoingHttp.send({
       url,
-      headers: {
-        accept: 'application/jwk-set+json, application/json',
-        ...(await this.#authorization()),
-      },
+      headers: { accept: 'application/jwk-set+json, application/json', ...(await this.#authorization()) },
       ...(await this.#authorities()),
       // Over plain HTTP, which is for this machine alone, a proxy could put in keys of its own.
-      usesProxy:
-        /^https:/i.test(url) &&
-        this.#configs()['chronik.sasl.oauthbearer.jwks.endpoint.proxy.enable'],
+      usesProxy: /^https:/i.test(url) && this.#configs()['chronik.sasl.oauthbearer.jwks.endpoint.proxy.enable'],
       timeoutMs: ANSWER_MS_MAX,
       bytesMax: ANSWER_BYTES_MAX,
     })

@@ -4,12 +4,7 @@
 import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { hmacSha256 } from '../../security/mac.ts'
-import type {
-  TokenKeySet,
-  TokenRules,
-  TokenVerdict,
-  VerifiedToken,
-} from '../../security/sasl/json-web-token.ts'
+import type { TokenKeySet, TokenRules, TokenVerdict, VerifiedToken } from '../../security/sasl/json-web-token.ts'
 
 const VERIFIED_TOKENS_MAX = 10_000
 /** Tokens with a longer user name are verified each time, so that the cache is bounded in bytes. */

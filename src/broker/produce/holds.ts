@@ -47,10 +47,7 @@ export class ProduceHolds {
         try {
           append()
         } catch (error) {
-          env.log.error('a held batch could not be appended', {
-            topic: partition.topic,
-            error: String(error),
-          })
+          env.log.error('a held batch could not be appended', { topic: partition.topic, error: String(error) })
         }
       }
     }

@@ -39,10 +39,7 @@ export function prepare<Result>(
   return after(whenLoaded(services, batches), timeoutMs, () => {
     const checks = checkSchemaIds(services, batches)
     return after(checks?.answered, localWaitMs(timeoutMs), () => {
-      const joins = new ProduceJoins(services.transactions, {
-        transactionalId,
-        version: context.version,
-      })
+      const joins = new ProduceJoins(services.transactions, { transactionalId, version: context.version })
       for (const { target, records, isRestore } of batches) {
         if (typeof target === 'number' || isRestore) continue
         if (isTransactionalBatch(records)) joins.begin(target, records)
@@ -67,10 +64,7 @@ function whenLoaded(
   return waits.length === 0 ? undefined : Promise.all(waits)
 }
 
-function checkSchemaIds(
-  { registry }: Services,
-  batches: readonly ProduceEntry[],
-): SchemaIdChecks | undefined {
+function checkSchemaIds({ registry }: Services, batches: readonly ProduceEntry[]): SchemaIdChecks | undefined {
   let checks: SchemaIdChecks | undefined
   for (const { target, records, isRestore } of batches) {
     if (typeof target === 'number' || isRestore || !validatesSchemaIds(target.config)) continue

@@ -53,10 +53,7 @@ export class ProduceEntry {
   logEnd?: number
 
   /** Takes the records out of `data`, which the dispatcher keeps until the response. */
-  constructor(
-    { name, topicId }: TopicData,
-    data: { -readonly [K in keyof PartitionData]: PartitionData[K] },
-  ) {
+  constructor({ name, topicId }: TopicData, data: { -readonly [K in keyof PartitionData]: PartitionData[K] }) {
     this.topic = name
     this.topicId = topicId
     this.index = data.index
@@ -84,11 +81,7 @@ export function produceTopicOf(topic: TopicData): ProduceTopic {
 }
 
 /** Looks up and authorizes each topic once. To be repeated after any wait, because the metadata may have changed. */
-export function resolveTargets(
-  services: Services,
-  context: RequestContext,
-  topics: readonly ProduceTopic[],
-): void {
+export function resolveTargets(services: Services, context: RequestContext, topics: readonly ProduceTopic[]): void {
   const finder = new PartitionFinder(services, context, AclOperation.write)
   for (const { partitionResponses } of topics) {
     let isInternal: boolean | undefined
@@ -97,17 +90,13 @@ export function resolveTargets(
       batch.target = target
       if (typeof target === 'number') continue
       // A link removes the ACLs that its ledger lists, so writing to the ledger needs what removing them needs.
-      if (
-        target.topic === LINK_LEDGER_TOPIC &&
-        !allowsOnCluster(services.authorizer, context, AclOperation.alter)
-      ) {
+      if (target.topic === LINK_LEDGER_TOPIC && !allowsOnCluster(services.authorizer, context, AclOperation.alter)) {
         batch.target = ErrorCode.TOPIC_AUTHORIZATION_FAILED
       }
       isInternal ??= services.controller.image.topicsById.get(target.topicId)?.isInternal === true
       if (!isInternal) continue
       // A record in the registry's topic would bypass the ACLs of subjects, and could give an id to a second schema.
-      const isAllowed =
-        target.topic === SCHEMAS_TOPIC ? batch.isRestore : context.clientId === ADMIN_CLIENT_ID
+      const isAllowed = target.topic === SCHEMAS_TOPIC ? batch.isRestore : context.clientId === ADMIN_CLIENT_ID
       if (!isAllowed) batch.target = ErrorCode.INVALID_TOPIC_EXCEPTION
     }
   }

@@ -20,12 +20,7 @@ import { localWaitMs } from '../handlers/with-timeout.ts'
 import type { Services } from '../services.ts'
 import type { ProduceHolds } from './holds.ts'
 import { IMPLICIT_JOIN_SINCE, type ProduceJoins } from './joins.ts'
-import {
-  type ProduceEntry,
-  type ProduceTopic,
-  produceTopicOf,
-  resolveTargets,
-} from './produce-entry.ts'
+import { type ProduceEntry, type ProduceTopic, produceTopicOf, resolveTargets } from './produce-entry.ts'
 import { type SchemaIdChecks, schemaIdRefusal } from './schema-ids.ts'
 
 type Response = ResponseInputOf<typeof produce>
@@ -69,11 +64,7 @@ export class ProduceOperation {
   #leaders: CurrentLeaders | undefined
   #firstRejected: ProduceEntry | undefined
 
-  constructor(
-    shared: ProduceServices,
-    context: RequestContext,
-    request: RequestOf<typeof produce>,
-  ) {
+  constructor(shared: ProduceServices, context: RequestContext, request: RequestOf<typeof produce>) {
     const topics = request.topicData.map(produceTopicOf)
     this.context = context
     this.acks = request.acks
@@ -194,18 +185,14 @@ export class ProduceOperation {
 
   /** A leader is in sync with itself, so the ISR is only counted if more replicas are required. */
   #inSyncCount(partition: Partition): number {
-    const isChecked =
-      this.acks === -1 && minInSyncOf(partition.config, partition.log.voters.length) > 1
+    const isChecked = this.acks === -1 && minInSyncOf(partition.config, partition.log.voters.length) > 1
     return isChecked ? this.#shared.services.cluster.inSyncCount(partition) : 1
   }
 
   #reject(batch: ProduceEntry, error: ErrorCode, message: string | null = null): void {
     batch.fail(error, message)
     this.#firstRejected ??= batch
-    if (
-      error === ErrorCode.NOT_LEADER_OR_FOLLOWER &&
-      this.context.version >= CURRENT_LEADER_SINCE
-    ) {
+    if (error === ErrorCode.NOT_LEADER_OR_FOLLOWER && this.context.version >= CURRENT_LEADER_SINCE) {
       this.#leaders ??= new CurrentLeaders(this.#shared.services.cluster, this.context)
       batch.currentLeader = this.#leaders.findOther(batch)
     }

@@ -72,10 +72,7 @@ test('clients can have any number of names', () => {
 test('the time of a request is what the event loop spends on it', () => {
   let nowMs = 0
   const time = new VirtualTime()
-  const { quotas, set } = quotasWith({
-    ...time,
-    clock: { ...time.clock, monotonicMs: () => nowMs },
-  } as VirtualTime)
+  const { quotas, set } = quotasWith({ ...time, clock: { ...time.clock, monotonicMs: () => nowMs } } as VirtualTime)
   set({ user: null }, { request_percentage: 10 })
   const connection = quotas.of(ANONYMOUS)
   const spend = (busyMs: number, waitingMs: number): number => {

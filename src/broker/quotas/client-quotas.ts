@@ -131,10 +131,7 @@ export class ClientQuotas {
 }
 
 /** As much as passes in Kafka before a client that was quiet has to wait. */
-export function burstSecondsOf(
-  name: ClientQuotaName | typeof CONNECTION_RATE,
-  configs: BrokerConfigs,
-): BurstSeconds {
+export function burstSecondsOf(name: ClientQuotaName | typeof CONNECTION_RATE, configs: BrokerConfigs): BurstSeconds {
   if (name === 'controller_mutation_rate') {
     return configs['controller.quota.window.num'] * configs['controller.quota.window.size.seconds']
   }

@@ -22,10 +22,7 @@ interface Exceeded {
 }
 
 export class ThrottleCounts {
-  readonly #byQuota = new Map<
-    string,
-    { readonly labels: readonly string[]; readonly ms: Counter }
-  >()
+  readonly #byQuota = new Map<string, { readonly labels: readonly string[]; readonly ms: Counter }>()
   /** Connections that are not read just now because of it. */
   muted = 0
   readonly #log: QuietLog
@@ -66,10 +63,7 @@ export class ThrottleCounts {
     )
     metrics.read(
       'gauge',
-      {
-        name: 'chronik_quota_throttled_connections',
-        help: 'Connections that are currently throttled by a quota',
-      },
+      { name: 'chronik_quota_throttled_connections', help: 'Connections that are currently throttled by a quota' },
       () => this.muted,
     )
   }

@@ -9,10 +9,7 @@ import { APIS } from '../../protocol/apis.ts'
 import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'
 
 test('quotas that a node hears of while it opens its partitions hold from the first request on', async (t) => {
-  const quota: ClientQuotaImage = {
-    entity: { 'client-id': null },
-    values: new Map([['producer_byte_rate', 1]]),
-  }
+  const quota: ClientQuotaImage = { entity: { 'client-id': null }, values: new Map([['producer_byte_rate', 1]]) }
   let isOpening = false
   const wrapController = (controller: MetadataView): MetadataView =>
     new Proxy(controller, {

@@ -12,11 +12,7 @@ export class Throttling {
   /** For listeners whose clients are held to quotas. */
   readonly forClients: { readonly quotas: ClientQuotas; readonly rates: ConnectionRates }
 
-  constructor(
-    env: Pick<Env, 'clock' | 'timers' | 'log'>,
-    metadata: MetadataView,
-    metrics: Metrics | undefined,
-  ) {
+  constructor(env: Pick<Env, 'clock' | 'timers' | 'log'>, metadata: MetadataView, metrics: Metrics | undefined) {
     const { clock, timers } = env
     const configs = metadata.brokerConfigs()
     const counts = new ThrottleCounts(env)

@@ -37,11 +37,7 @@ const ofNodeAndGroup = [
   { resourceType: 4, resourceName: '1', configs: [] },
   { resourceType: 32, resourceName: 'g', configs: [] },
 ]
-const deadLetterTopic = {
-  name: 'errors.deadletterqueue.topic.name',
-  configOperation: 0,
-  value: 'dlq.g',
-}
+const deadLetterTopic = { name: 'errors.deadletterqueue.topic.name', configOperation: 0, value: 'dlq.g' }
 const withDeadLetterTopic = [{ resourceType: 32, resourceName: 'g', configs: [deadLetterTopic] }]
 const member = { groupId: 'g', memberId: 'm', generationId: 1 }
 const producer = { transactionalId: 'x', producerId: 1, producerEpoch: 0 }
@@ -66,10 +62,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     { versions: [12], request: produceRequest('nowhere', records), refused: [TOPIC] },
     {
       versions: [12],
-      request: {
-        ...produceRequest('there', batchOf(['a'], { transactional: true })),
-        transactionalId: 'x',
-      },
+      request: { ...produceRequest('there', batchOf(['a'], { transactional: true })), transactionalId: 'x' },
       refused: [TRANSACTIONAL_ID],
     },
   ],
@@ -85,10 +78,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       request: {
         replicaId: -1,
         isolationLevel: 0,
-        topics: topics.map(({ name }) => ({
-          name,
-          partitions: [{ partitionIndex: 0, timestamp: -1 }],
-        })),
+        topics: topics.map(({ name }) => ({ name, partitions: [{ partitionIndex: 0, timestamp: -1 }] })),
       },
       refused: [TOPIC],
     },
@@ -96,11 +86,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   Metadata: [
     { versions: [1, 13], request: { topics, allowAutoTopicCreation: true }, refused: [TOPIC] },
     { request: { topics: null, allowAutoTopicCreation: true }, refused: [] },
-    {
-      versions: [10],
-      request: { topics: [], includeClusterAuthorizedOperations: true },
-      refused: [],
-    },
+    { versions: [10], request: { topics: [], includeClusterAuthorizedOperations: true }, refused: [] },
   ],
   OffsetCommit: [
     {
@@ -136,10 +122,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     { request: { coordinatorKeys: ['x'], keyType: 1 }, refused: [TRANSACTIONAL_ID] },
   ],
   JoinGroup: [
-    {
-      request: { ...member, sessionTimeoutMs: 9000, protocolType: 'consumer', protocols: [] },
-      refused: [GROUP],
-    },
+    { request: { ...member, sessionTimeoutMs: 9000, protocolType: 'consumer', protocols: [] }, refused: [GROUP] },
   ],
   Heartbeat: [{ request: member, refused: [GROUP] }],
   LeaveGroup: [{ request: { groupId: 'g', members: [{ memberId: 'm' }] }, refused: [GROUP] }],
@@ -162,23 +145,13 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     },
   ],
   DeleteTopics: [
-    {
-      versions: [1],
-      request: { topicNames: ['there', 'nowhere'], timeoutMs: 9 },
-      refused: [TOPIC],
-    },
-    {
-      request: { topics: topics.map(({ name }) => ({ name, topicId: ZERO_UUID })), timeoutMs: 9 },
-      refused: [TOPIC],
-    },
+    { versions: [1], request: { topicNames: ['there', 'nowhere'], timeoutMs: 9 }, refused: [TOPIC] },
+    { request: { topics: topics.map(({ name }) => ({ name, topicId: ZERO_UUID })), timeoutMs: 9 }, refused: [TOPIC] },
   ],
   DeleteRecords: [
     {
       request: {
-        topics: topics.map(({ name }) => ({
-          name,
-          partitions: [{ partitionIndex: 0, offset: 0 }],
-        })),
+        topics: topics.map(({ name }) => ({ name, partitions: [{ partitionIndex: 0, offset: 0 }] })),
         timeoutMs: 9,
       },
       refused: [TOPIC],
@@ -205,14 +178,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     {
       request: {
         creations: [
-          {
-            resourceType: 2,
-            resourceName: 'a',
-            principal: 'User:a',
-            host: '*',
-            operation: 3,
-            permissionType: 3,
-          },
+          { resourceType: 2, resourceName: 'a', principal: 'User:a', host: '*', operation: 3, permissionType: 3 },
         ],
       },
       refused: [CLUSTER],
@@ -220,10 +186,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   ],
   DeleteAcls: [{ request: { filters: [filter] }, refused: [CLUSTER] }],
   DescribeConfigs: [
-    {
-      request: { resources: configured.map((one) => ({ ...one, configurationKeys: null })) },
-      refused: [TOPIC],
-    },
+    { request: { resources: configured.map((one) => ({ ...one, configurationKeys: null })) }, refused: [TOPIC] },
     {
       request: { resources: ofNodeAndGroup.map((one) => ({ ...one, configurationKeys: null })) },
       refused: [CLUSTER, GROUP],
@@ -248,10 +211,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   CreateDelegationToken: [
     {
       ...AS_USER,
-      request: {
-        ...{ ownerPrincipalType: 'User', ownerPrincipalName: 'bob' },
-        ...{ renewers: [], maxLifetimeMs: -1 },
-      },
+      request: { ...{ ownerPrincipalType: 'User', ownerPrincipalName: 'bob' }, ...{ renewers: [], maxLifetimeMs: -1 } },
       refused: [ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED],
     },
   ],
@@ -274,11 +234,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   ElectLeaders: [
     {
       versions: [0, 2],
-      request: {
-        electionType: 0,
-        topicPartitions: [{ topic: 'there', partitions: [0] }],
-        timeoutMs: 9,
-      },
+      request: { electionType: 0, topicPartitions: [{ topic: 'there', partitions: [0] }], timeoutMs: 9 },
       refused: [CLUSTER],
     },
   ],
@@ -288,10 +244,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     { request: { resources: withDeadLetterTopic, validateOnly: true }, refused: [GROUP] },
   ],
   AlterReplicaLogDirs: [
-    {
-      request: { dirs: [{ path: '/x', topics: [{ name: 'there', partitions: [0] }] }] },
-      refused: [CLUSTER],
-    },
+    { request: { dirs: [{ path: '/x', topics: [{ name: 'there', partitions: [0] }] }] }, refused: [CLUSTER] },
   ],
   AlterPartitionReassignments: [
     {
@@ -302,59 +255,30 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   UnregisterBroker: [{ request: { brokerId: 9 }, refused: [CLUSTER] }],
   AddRaftVoter: [
     {
-      request: {
-        clusterId: null,
-        timeoutMs: 9,
-        voterId: 9,
-        voterDirectoryId: ZERO_UUID,
-        listeners: [],
-      },
+      request: { clusterId: null, timeoutMs: 9, voterId: 9, voterDirectoryId: ZERO_UUID, listeners: [] },
       refused: [CLUSTER],
     },
   ],
-  RemoveRaftVoter: [
-    { request: { clusterId: null, voterId: 9, voterDirectoryId: ZERO_UUID }, refused: [CLUSTER] },
-  ],
+  RemoveRaftVoter: [{ request: { clusterId: null, voterId: 9, voterDirectoryId: ZERO_UUID }, refused: [CLUSTER] }],
   ListPartitionReassignments: [{ request: { topics: null }, refused: [CLUSTER] }],
-  OffsetDelete: [
-    { request: { groupId: 'g', topics: [{ name: 'there', partitions }] }, refused: [GROUP] },
-  ],
-  ShareGroupHeartbeat: [
-    { request: { ...member, memberEpoch: 0, subscribedTopicNames: ['there'] }, refused: [GROUP] },
-  ],
-  ShareGroupDescribe: [
-    { request: { groupIds: ['g'], includeAuthorizedOperations: false }, refused: [GROUP] },
-  ],
-  DescribeShareGroupOffsets: [
-    { request: { groups: [{ groupId: 'g', topics: shared }] }, refused: [GROUP] },
-  ],
+  OffsetDelete: [{ request: { groupId: 'g', topics: [{ name: 'there', partitions }] }, refused: [GROUP] }],
+  ShareGroupHeartbeat: [{ request: { ...member, memberEpoch: 0, subscribedTopicNames: ['there'] }, refused: [GROUP] }],
+  ShareGroupDescribe: [{ request: { groupIds: ['g'], includeAuthorizedOperations: false }, refused: [GROUP] }],
+  DescribeShareGroupOffsets: [{ request: { groups: [{ groupId: 'g', topics: shared }] }, refused: [GROUP] }],
   AlterShareGroupOffsets: [{ request: { groupId: 'g', topics: shared }, refused: [GROUP] }],
   DeleteShareGroupOffsets: [{ request: { groupId: 'g', topics: shared }, refused: [GROUP] }],
-  AlterClientQuotas: [
-    { request: { entries: [{ entity: [], ops: [] }], validateOnly: true }, refused: [CLUSTER] },
-  ],
+  AlterClientQuotas: [{ request: { entries: [{ entity: [], ops: [] }], validateOnly: true }, refused: [CLUSTER] }],
   DescribeClientQuotas: [{ request: { components: [], strict: false }, refused: [CLUSTER] }],
   DescribeUserScramCredentials: [{ request: { users: null }, refused: [CLUSTER] }],
   AlterUserScramCredentials: [
-    {
-      request: { deletions: [{ name: 'a', mechanism: 1 }], upsertions: [] },
-      refused: [CLUSTER],
-    },
+    { request: { deletions: [{ name: 'a', mechanism: 1 }], upsertions: [] }, refused: [CLUSTER] },
   ],
   SaslHandshake: [{ request: { mechanism: 'PLAIN' }, refused: [ErrorCode.ILLEGAL_SASL_STATE] }],
-  SaslAuthenticate: [
-    { request: { authBytes: new Uint8Array(0) }, refused: [ErrorCode.ILLEGAL_SASL_STATE] },
-  ],
+  SaslAuthenticate: [{ request: { authBytes: new Uint8Array(0) }, refused: [ErrorCode.ILLEGAL_SASL_STATE] }],
   ShareFetch: [
     {
       request: {
-        ...{
-          groupId: 'g',
-          memberId: 'm',
-          shareSessionEpoch: 0,
-          topics: [],
-          forgottenTopicsData: [],
-        },
+        ...{ groupId: 'g', memberId: 'm', shareSessionEpoch: 0, topics: [], forgottenTopicsData: [] },
         ...{ maxWaitMs: 0, minBytes: 1, maxRecords: 1, batchSize: 1 },
       },
       byTopicId: acknowledging([]),
@@ -372,10 +296,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   UpdateFeatures: [{ request: { featureUpdates: [], validateOnly: true }, refused: [CLUSTER] }],
   DescribeCluster: [{ request: { includeClusterAuthorizedOperations: true }, refused: [] }],
   DescribeProducers: [
-    {
-      request: { topics: topics.map(({ name }) => ({ name, partitionIndexes: [0] })) },
-      refused: [TOPIC],
-    },
+    { request: { topics: topics.map(({ name }) => ({ name, partitionIndexes: [0] })) }, refused: [TOPIC] },
   ],
   AddPartitionsToTxn: [
     {
@@ -407,9 +328,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       refused: [CLUSTER],
     },
   ],
-  DescribeTransactions: [
-    { request: { transactionalIds: ['x', 'open'] }, refused: [TRANSACTIONAL_ID] },
-  ],
+  DescribeTransactions: [{ request: { transactionalIds: ['x', 'open'] }, refused: [TRANSACTIONAL_ID] }],
   ListTransactions: [{ request: { stateFilters: [], producerIdFilters: [] }, refused: [] }],
   ListConfigResources: [{ request: { resourceTypes: [] }, refused: [CLUSTER] }],
   DescribeTopicPartitions: [

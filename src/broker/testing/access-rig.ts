@@ -36,14 +36,7 @@ export const right = (operation: AclOperation, resource: AclResource): string =>
 
 export const allGroups = groupsDouble({
   joinGroup: () =>
-    Promise.resolve({
-      errorCode: 0,
-      protocolName: '',
-      leader: '',
-      memberId: '',
-      members: [],
-      generationId: 1,
-    }),
+    Promise.resolve({ errorCode: 0, protocolName: '', leader: '', memberId: '', members: [], generationId: 1 }),
   syncGroup: () => Promise.resolve({ errorCode: 0, assignment: new Uint8Array() }),
   heartbeat: () => Promise.resolve({ errorCode: 0 }),
   leaveGroup: () => Promise.resolve({ errorCode: 0, members: [] }),
@@ -51,10 +44,7 @@ export const allGroups = groupsDouble({
     Promise.resolve({
       topics: topics.map((topic) => ({
         ...topic,
-        partitions: topic.partitions.map(({ partitionIndex }) => ({
-          partitionIndex,
-          errorCode: 0,
-        })),
+        partitions: topic.partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: 0 })),
       })),
     }),
   offsetFetch: ({ groups: asked }) =>

@@ -18,12 +18,7 @@ export async function beginTransaction(
   const init = { timeoutMs: 60_000, expected: undefined }
   const { producer } = await transactions.init(transactionalId, init)
   assert.ok(producer !== undefined)
-  const add = {
-    ...producer,
-    partitions: packPartitions([[topic, [0]]]),
-    topicIds: [],
-    clientVersion: 0,
-  } as const
+  const add = { ...producer, partitions: packPartitions([[topic, [0]]]), topicIds: [], clientVersion: 0 } as const
   assert.equal((await transactions.add(transactionalId, add, 0)).errorCode, 0)
   return producer
 }

@@ -25,12 +25,7 @@ export function fetchOf(
   const longPolls = new Deadlines(env)
   t.after(() => longPolls.close())
   const { partitionMaxBytes = 1 << 20, ...limits } = options
-  const position = {
-    fetchOffset: 0,
-    partitionMaxBytes,
-    currentLeaderEpoch: -1,
-    lastFetchedEpoch: -1,
-  }
+  const position = { fetchOffset: 0, partitionMaxBytes, currentLeaderEpoch: -1, lastFetchedEpoch: -1 }
   const set = new FetchSet()
   partitions.forEach((topic, partition) => set.add(topic, { ...position, partition }))
   const begin = () =>

@@ -37,8 +37,7 @@ export class RawClient {
           for (const frame of this.#frames.push(chunk)) this.#answered(frame)
         },
         onClose: () => {
-          for (const { reject } of this.#waiting)
-            reject(new NetError('ECONNRESET', 'the connection was closed'))
+          for (const { reject } of this.#waiting) reject(new NetError('ECONNRESET', 'the connection was closed'))
           this.#waiting = []
           this.#isClosed = true
           resolve()

@@ -22,11 +22,7 @@ export async function rigFor(t: TestContext, options: RigOptions = {}) {
 
 export const batchOf = (values: readonly string[], options: BatchOptions = {}): Uint8Array =>
   buildBatch(
-    values.map((value) => ({
-      key: null,
-      value: Buffer.from(value),
-      timestampMs: 1_700_000_000_000,
-    })),
+    values.map((value) => ({ key: null, value: Buffer.from(value), timestampMs: 1_700_000_000_000 })),
     options,
   )
 
@@ -38,11 +34,7 @@ export interface ProduceOptions {
   readonly index?: number
 }
 
-export const produceRequest = (
-  topic: string,
-  records: Uint8Array,
-  options: ProduceOptions = {},
-) => ({
+export const produceRequest = (topic: string, records: Uint8Array, options: ProduceOptions = {}) => ({
   transactionalId: null,
   acks: options.acks ?? -1,
   timeoutMs: options.timeoutMs ?? 5000,
@@ -55,12 +47,7 @@ export const produceRequest = (
   ],
 })
 
-export async function produce(
-  client: RawClient,
-  topic: string,
-  records: Uint8Array,
-  options: ProduceOptions = {},
-) {
+export async function produce(client: RawClient, topic: string, records: Uint8Array, options: ProduceOptions = {}) {
   const request = produceRequest(topic, records, options)
   const response = await client.send(APIS.Produce, options.version ?? 9, request)
   const [answer] = response.responses[0]?.partitionResponses ?? []
@@ -105,9 +92,7 @@ export function fetchRequest(topic: string, fetchOffset: number, options: FetchO
 
 export function valuesIn(records: Uint8Array | null): string[] {
   if (records === null) return []
-  return [...dataRecordsIn(records)].map(
-    ({ offset, value }) => `${offset}:${Buffer.from(value ?? [])}`,
-  )
+  return [...dataRecordsIn(records)].map(({ offset, value }) => `${offset}:${Buffer.from(value ?? [])}`)
 }
 
 export async function fetchValues(

@@ -17,11 +17,7 @@ import { Broker } from '../broker.ts'
 import { RawClient } from './raw-client.ts'
 
 export class LinesLog implements Logger {
-  readonly lines: {
-    readonly level: string
-    readonly message: string
-    readonly fields: LogFields
-  }[] = []
+  readonly lines: { readonly level: string; readonly message: string; readonly fields: LogFields }[] = []
   debug(): void {}
   info(): void {}
   warn(message: string, fields: LogFields = {}): void {
@@ -37,13 +33,7 @@ export class LinesLog implements Logger {
 
 const ASSIGNED = { topicPartitions: [{ topicId: ZERO_UUID, topicName: 'there', partitions: [0] }] }
 const CONSUMER_GROUP = {
-  ...{
-    errorCode: 0,
-    groupState: 'Stable',
-    groupEpoch: 2,
-    assignmentEpoch: 2,
-    assignorName: 'range',
-  },
+  ...{ errorCode: 0, groupState: 'Stable', groupEpoch: 2, assignmentEpoch: 2, assignorName: 'range' },
   members: [
     {
       ...{ memberId: 'm', memberEpoch: 2, clientId: '', clientHost: '' },
@@ -117,11 +107,7 @@ export async function openRig(options: RigOptions = {}) {
       name,
       securityProtocol: name.startsWith('SASL_') ? 'SASL_PLAINTEXT' : 'PLAINTEXT',
       bind: { host: '127.0.0.1', port: 0 },
-      encryption: options.tls && {
-        tls: options.tls,
-        principalOf: () => undefined,
-        onListening: () => {},
-      },
+      encryption: options.tls && { tls: options.tls, principalOf: () => undefined, onListening: () => {} },
     })),
     host,
     controller: options.wrapController?.(controller) ?? controller,
@@ -153,10 +139,7 @@ export async function openRig(options: RigOptions = {}) {
   }
   const createTopic = async (
     name: string,
-    {
-      partitions = 1,
-      configs = {},
-    }: { partitions?: number; configs?: Record<string, string> } = {},
+    { partitions = 1, configs = {} }: { partitions?: number; configs?: Record<string, string> } = {},
   ): Promise<string> => {
     const [created] = await controller.createTopics([
       {

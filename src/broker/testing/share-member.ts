@@ -9,9 +9,7 @@ import type { RawClient } from './raw-client.ts'
 
 /** First offset, last offset, and one acknowledge type or one for each offset. */
 export type Acknowledged = readonly [firstOffset: number, lastOffset: number, ...types: number[]]
-type FetchChanges = Partial<RequestInputOf<typeof APIS.ShareFetch>> & {
-  readonly acks?: readonly Acknowledged[]
-}
+type FetchChanges = Partial<RequestInputOf<typeof APIS.ShareFetch>> & { readonly acks?: readonly Acknowledged[] }
 
 export class ShareMember {
   readonly client: RawClient
@@ -28,12 +26,7 @@ export class ShareMember {
   /** `acquired` is text such as `0-4#1 7-7#2`: offsets and delivery counts. `values` are of all batches in the response. */
   async fetch({ acks = [], ...changes }: FetchChanges = {}) {
     const response = await this.client.send(APIS.ShareFetch, 2, {
-      ...{
-        ...this.#names,
-        shareSessionEpoch: this.#epoch++,
-        topics: this.#topics(acks),
-        forgottenTopicsData: [],
-      },
+      ...{ ...this.#names, shareSessionEpoch: this.#epoch++, topics: this.#topics(acks), forgottenTopicsData: [] },
       ...{ maxWaitMs: 2000, minBytes: 1, maxRecords: 500, batchSize: 500 },
       ...changes,
     })
@@ -58,16 +51,8 @@ export class ShareMember {
     return acquired
   }
 
-  async acknowledge(
-    acks: readonly Acknowledged[],
-    changes: { shareSessionEpoch?: number; isRenewAck?: boolean } = {},
-  ) {
-    const request = {
-      ...this.#names,
-      shareSessionEpoch: this.#epoch++,
-      topics: this.#topics(acks),
-      ...changes,
-    }
+  async acknowledge(acks: readonly Acknowledged[], changes: { shareSessionEpoch?: number; isRenewAck?: boolean } = {}) {
+    const request = { ...this.#names, shareSessionEpoch: this.#epoch++, topics: this.#topics(acks), ...changes }
     const response = await this.client.send(APIS.ShareAcknowledge, 2, request)
     return errorName(response.errorCode || (response.responses[0]?.partitions[0]?.errorCode ?? 0))
   }

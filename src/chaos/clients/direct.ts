@@ -33,12 +33,7 @@ export class Direct {
   readonly #name: string
   #sent = 0
 
-  private constructor(
-    connection: BrokerConnection,
-    recorder: Recorder,
-    topic: string,
-    name: string,
-  ) {
+  private constructor(connection: BrokerConnection, recorder: Recorder, topic: string, name: string) {
     this.#connection = connection
     this.#recorder = recorder
     this.#topic = topic
@@ -99,9 +94,7 @@ export class Direct {
       const response = await this.#connection.request(listOffsets, () => ({
         replicaId: -1,
         isolationLevel: 0,
-        topics: [
-          { name: this.#topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] },
-        ],
+        topics: [{ name: this.#topic, partitions: [{ partitionIndex: partition, timestamp: LATEST }] }],
       }))
       const found = response.topics[0]?.partitions[0]
       return [found?.errorCode ?? -1, found?.offset ?? -1]

@@ -56,9 +56,7 @@ export class Driver {
     this.#options = options
     this.#recorder = recorder
     const { bootstrap, topic, partitions, name, recordBytes, timeoutMs, client } = options
-    const given = [bootstrap, topic, partitions, name, recordBytes, timeoutMs, client.acks].map(
-      String,
-    )
+    const given = [bootstrap, topic, partitions, name, recordBytes, timeoutMs, client.acks].map(String)
     if (options.lingerMs !== undefined) given.push(String(options.lingerMs))
     this.#ready = new Promise((resolve, reject) => {
       this.#saidReady = resolve
@@ -67,9 +65,7 @@ export class Driver {
     this.#program = new LineProgram({
       name: `the driver ${name}`,
       command: [...client.command(), ...given],
-      ...(options.accessFiles === undefined
-        ? {}
-        : { environment: { LOAD_ACCESS: options.accessFiles } }),
+      ...(options.accessFiles === undefined ? {} : { environment: { LOAD_ACCESS: options.accessFiles } }),
       onLine: (line) => this.#take(line),
       onFailure: (error) => this.#failed?.(error),
     })
@@ -142,15 +138,7 @@ export class Driver {
   }
 
   #sent(n: number, partition: number, sentMs: number): void {
-    const delivery: Delivery = {
-      n,
-      partition,
-      sentMs,
-      settledMs: undefined,
-      outcome: undefined,
-      offset: -1,
-      text: '',
-    }
+    const delivery: Delivery = { n, partition, sentMs, settledMs: undefined, outcome: undefined, offset: -1, text: '' }
     this.deliveries.push(delivery)
     const begun = this.#recorder.begin(this.name, this.#body(delivery))
     this.#open.set(n, { delivery, begun })
@@ -169,18 +157,8 @@ export class Driver {
     const { topic, recordBytes, client } = this.#options
     const { acks, idempotent, ordered } = client
     const token = `${this.name}/${n}`
-    const crc = crcOf(
-      encoder.encode(`key-${partition}`),
-      encoder.encode(`${token}\n`.padEnd(recordBytes, 'x')),
-    )
-    const record = {
-      topic,
-      partition,
-      value: token,
-      crc,
-      outcome: outcome ?? 'indeterminate',
-      offset,
-    }
+    const crc = crcOf(encoder.encode(`key-${partition}`), encoder.encode(`${token}\n`.padEnd(recordBytes, 'x')))
+    const record = { topic, partition, value: token, crc, outcome: outcome ?? 'indeterminate', offset }
     return { kind: 'produce', acks, idempotent, ordered, records: [record] }
   }
 }

@@ -59,11 +59,7 @@ export const idempotentClient = {
 } as const
 
 export const loadClients: Readonly<Record<LoadClientName, LoadClient>> = {
-  chronik: {
-    ...idempotentClient,
-    command: () => nodeProgram('chronik'),
-    missing: () => Promise.resolve(undefined),
-  },
+  chronik: { ...idempotentClient, command: () => nodeProgram('chronik'), missing: () => Promise.resolve(undefined) },
   // Each record has a process, and so a producer id, of its own.
   kcat: {
     ...idempotentClient,

@@ -39,8 +39,7 @@ export class NotAcknowledged extends Error {
 }
 
 export function loadArguments(): LoadArguments {
-  const [bootstrap = '', topic = '', partitions, name = '', recordBytes, timeoutMs, acks] =
-    process.argv.slice(2)
+  const [bootstrap = '', topic = '', partitions, name = '', recordBytes, timeoutMs, acks] = process.argv.slice(2)
   return {
     bootstrap,
     topic,
@@ -58,11 +57,7 @@ export function nowMs(): number {
 
 export function recordOf(given: LoadArguments, n: number): LoadRecord {
   const partition = n % given.partitions
-  return {
-    partition,
-    key: `key-${partition}`,
-    value: `${given.name}/${n}\n`.padEnd(given.recordBytes, 'x'),
-  }
+  return { partition, key: `key-${partition}`, value: `${given.name}/${n}\n`.padEnd(given.recordBytes, 'x') }
 }
 
 const TICK_MS = 4

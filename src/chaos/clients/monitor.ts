@@ -85,8 +85,7 @@ export class Monitor {
     return partitions.flatMap((partition) =>
       nodes.flatMap((id) => {
         const seen = this.view(id, partition)
-        const whole =
-          seen !== undefined && seen.leader >= 0 && seen.isr.length === seen.replicas.length
+        const whole = seen !== undefined && seen.leader >= 0 && seen.isr.length === seen.replicas.length
         return whole ? [] : `partition ${partition} according to node ${id}: ${show(seen)}`
       }),
     )
@@ -112,12 +111,7 @@ export class Monitor {
   }
 
   /** The first change at or after `fromMs` for which `wanted` holds, now or once it comes. */
-  async when(
-    what: string,
-    fromMs: number,
-    timeoutMs: number,
-    wanted: (seen: Seen) => boolean,
-  ): Promise<Seen> {
+  async when(what: string, fromMs: number, timeoutMs: number, wanted: (seen: Seen) => boolean): Promise<Seen> {
     const endMs = nowMs() + timeoutMs
     let next = 0
     for (;;) {
@@ -166,10 +160,7 @@ export class Monitor {
 
   async #ask(node: number, connection: BrokerConnection): Promise<void> {
     const topics = [{ name: this.topic }]
-    const answer = await connection.request(metadata, () => ({
-      topics,
-      allowAutoTopicCreation: false,
-    }))
+    const answer = await connection.request(metadata, () => ({ topics, allowAutoTopicCreation: false }))
     const atMs = nowMs()
     for (const { partitions } of answer.topics) {
       for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes } of partitions) {

@@ -6,13 +6,7 @@ import { isTransient, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
-import {
-  baseOffsetAt,
-  isControlAt,
-  lastOffsetAt,
-  producerIdAt,
-  wholeBatchBytesAt,
-} from '../../records/batch-header.ts'
+import { baseOffsetAt, isControlAt, lastOffsetAt, producerIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { recordsOf, type LogRecord } from '../../records/read.ts'
 import type { Bytes, SeenRecord } from '../history/history.ts'
 import { crcOf, tokenOf } from '../history/tokens.ts'
@@ -48,8 +42,7 @@ export async function fromLeader<T>(
 ): Promise<T> {
   if (cluster.leaderOf(topic, partition) === undefined) await cluster.refresh([topic])
   const leader = cluster.leaderOf(topic, partition)
-  const connection =
-    leader === undefined ? await cluster.anyConnection() : await cluster.connectionTo(leader.node)
+  const connection = leader === undefined ? await cluster.anyConnection() : await cluster.connectionTo(leader.node)
   try {
     return await ask(connection)
   } catch (error) {
@@ -60,11 +53,7 @@ export async function fromLeader<T>(
 }
 
 /** The same as `fetchRaw` from one node, whoever leads. */
-export async function fetchOn(
-  connection: BrokerConnection,
-  at: LogPlace,
-  incarnation = at.topic,
-): Promise<Fetched> {
+export async function fetchOn(connection: BrokerConnection, at: LogPlace, incarnation = at.topic): Promise<Fetched> {
   const { bytes, ...ends } = await fetchBytes(connection, at)
   return { ...ends, ...seenIn(bytes, incarnation, at.partition, at.offset) }
 }
@@ -80,9 +69,7 @@ export async function fetchBytes(
       maxWaitMs: 0,
       minBytes: 1,
       maxBytes: 4 << 20,
-      topics: [
-        { topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 << 20 }] },
-      ],
+      topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 1 << 20 }] }],
       forgottenTopicsData: [],
     }),
     { versionMax: FETCH_VERSION_MAX },

@@ -2,42 +2,22 @@
 
 import type { ClientEnv } from '../../client/client-env.ts'
 import type { Recorder } from '../history/recorder.ts'
-import {
-  readWhole,
-  readWithLibrdkafka,
-  type TopicAt,
-  type WholePartition,
-  type WholeRecord,
-} from './whole-log.ts'
+import { readWhole, readWithLibrdkafka, type TopicAt, type WholePartition, type WholeRecord } from './whole-log.ts'
 
 /** A reading while records are still written, as any consumer's. */
-export async function recordReading(
-  env: ClientEnv,
-  recorder: Recorder,
-  where: TopicAt,
-): Promise<void> {
+export async function recordReading(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<void> {
   const { topic } = where
   const begun = recorder.begin('passing-reader')
   const whole = await readWhole(env, where)
   const records = whole.flatMap((partition, i) =>
-    partition.records.map(({ offset, token: value, crc }) => ({
-      topic,
-      partition: i,
-      offset,
-      value,
-      crc,
-    })),
+    partition.records.map(({ offset, token: value, crc }) => ({ topic, partition: i, offset, value, crc })),
   )
   recorder.end(begun, { kind: 'poll', records })
   // The next one begins at the start again.
   recorder.note('passing-reader', { kind: 'assign', positions: [] })
 }
 
-export async function recordWhole(
-  env: ClientEnv,
-  recorder: Recorder,
-  where: TopicAt,
-): Promise<WholePartition[]> {
+export async function recordWhole(env: ClientEnv, recorder: Recorder, where: TopicAt): Promise<WholePartition[]> {
   const { topic } = where
   const begun = Array.from({ length: where.partitions }, () => recorder.begin('reader'))
   const whole = await readWhole(env, where)
@@ -51,8 +31,7 @@ export async function recordWhole(
       producerId,
     }))
     const first = begun[partition]
-    if (first !== undefined)
-      recorder.end(first, { kind: 'final', topic, partition, ...ends, records: read })
+    if (first !== undefined) recorder.end(first, { kind: 'final', topic, partition, ...ends, records: read })
   }
   return whole
 }

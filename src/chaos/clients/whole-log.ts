@@ -33,10 +33,7 @@ export interface WholePartition {
   readonly logStart: number
   readonly highWatermark: number
   /** `crc`: as senders compute it (`crcOf`). */
-  readonly records: readonly (WholeRecord & {
-    readonly crc: number
-    readonly producerId: number
-  })[]
+  readonly records: readonly (WholeRecord & { readonly crc: number; readonly producerId: number })[]
 }
 
 /** By partition. Throws when a partition can't be read to its end. */
@@ -55,12 +52,7 @@ export async function readWhole(env: ClientEnv, where: TopicAt): Promise<WholePa
   })
 }
 
-async function readPartition(
-  cluster: Cluster,
-  topic: string,
-  partition: number,
-  end: number,
-): Promise<WholePartition> {
+async function readPartition(cluster: Cluster, topic: string, partition: number, end: number): Promise<WholePartition> {
   const records: WholePartition['records'][number][] = []
   let [logStart, highWatermark] = [0, 0]
   for (let offset = 0; offset < end;) {
@@ -71,9 +63,7 @@ async function readPartition(
     ;({ logStart, highWatermark } = found)
     const next = take(found.bytes, offset, records)
     if (next === offset) {
-      throw new Error(
-        `${topic}-${partition} ends at ${end}, but a fetch at offset ${offset} returns nothing`,
-      )
+      throw new Error(`${topic}-${partition} ends at ${end}, but a fetch at offset ${offset} returns nothing`)
     }
     offset = next
   }
@@ -81,11 +71,7 @@ async function readPartition(
 }
 
 /** The offset after the last whole batch. */
-function take(
-  bytes: Uint8Array,
-  from: number,
-  records: WholePartition['records'][number][],
-): number {
+function take(bytes: Uint8Array, from: number, records: WholePartition['records'][number][]): number {
   let next = from
   for (const { last, producerId, records: found } of wholeBatches(bytes, from)) {
     for (const record of found) {

@@ -129,11 +129,7 @@ export class Disaster {
     const name = `cluster-${this.losses.length}`
     const sizes = SIZES.filter((size) => size !== stage.ids.length)
     const portBase = options.portBase + (this.losses.length % 2) * (PORTS / 2)
-    const place = {
-      nodes: parts.chance.pick(sizes),
-      firstId: Math.max(...stage.ids) + 1,
-      portBase,
-    }
+    const place = { nodes: parts.chance.pick(sizes), firstId: Math.max(...stage.ids) + 1, portBase }
     Object.assign(parts, await opening.openAnother(place))
     const restore = this.#run('restore', [], name)
     this.#restore = restore
@@ -160,8 +156,7 @@ export class Disaster {
   /** As soon as the topic is there, somebody reads it and the load goes on. */
   async #follow(loss: Loss, restore: CommandProcess): Promise<void> {
     const { parts, opening, recorder } = this.#options
-    const isThere = (): boolean =>
-      parts.partitions.every((which) => parts.monitor.leader(which) > 0)
+    const isThere = (): boolean => parts.partitions.every((which) => parts.monitor.leader(which) > 0)
     while (!isThere()) {
       if (restore.hasFailed) return
       await parts.stopping.sleep(LOOK_MS)

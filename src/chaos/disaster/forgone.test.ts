@@ -21,13 +21,7 @@ interface Told {
 }
 
 /** What the checks find after a disaster, and how many records were forgone. */
-function judged({
-  isSilent = false,
-  restored,
-  upToMs,
-  commits,
-  committed,
-}: Told): readonly (string | number)[] {
+function judged({ isSilent = false, restored, upToMs, commits, committed }: Told): readonly (string | number)[] {
   const recorder = new Recorder(() => 0)
   const write = (value: string, offset: number): void => {
     const record = { ...TOPIC, value, outcome: 'ok' as const, offset }
@@ -63,13 +57,7 @@ function judged({
   ].map((record) => ({ ...record, digest: '', crc: 0, producerId: -1 }))
   const whole: WholePartition = { logStart: 0, highWatermark: next + 2, records: there }
   const records = there.map(({ offset, token }) => ({ ...TOPIC, offset, value: token }))
-  recorder.note('reader', {
-    kind: 'final',
-    ...TOPIC,
-    logStart: 0,
-    highWatermark: next + 2,
-    records,
-  })
+  recorder.note('reader', { kind: 'final', ...TOPIC, logStart: 0, highWatermark: next + 2, records })
   const loss = { upToMs, committedUpToMs: upToMs, driver: { name: 'old', deliveries } }
   const losses = [{ ...loss, commits: acknowledged }]
   const owed = owedAfter(losses, recorder.history(), [whole])

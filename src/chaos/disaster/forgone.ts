@@ -26,11 +26,7 @@ export interface Owed {
 }
 
 /** `whole`: the log in the end, by partition. */
-export function owedAfter(
-  losses: readonly LossFacts[],
-  history: History,
-  whole: readonly WholePartition[],
-): Owed {
+export function owedAfter(losses: readonly LossFacts[], history: History, whole: readonly WholePartition[]): Owed {
   const values = new Set(whole.flatMap(({ records }) => records.map(({ token }) => token)))
   return losses.reduce<Owed>(
     (owed, loss, i) => {
@@ -67,24 +63,17 @@ interface NextCluster {
 
 function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: NextCluster): Owed {
   const { driver, upToMs } = loss
-  const beyond = driver.deliveries.filter(
-    ({ n, partition, offset, outcome, settledMs = Infinity }) => {
-      if (outcome !== 'ok') return true
-      // Some clients tell no offsets.
-      const isGone =
-        offset < 0 ? !values.has(`${driver.name}/${n}`) : offset >= (ends[partition] ?? 0)
-      return isGone && settledMs >= upToMs
-    },
-  )
+  const beyond = driver.deliveries.filter(({ n, partition, offset, outcome, settledMs = Infinity }) => {
+    if (outcome !== 'ok') return true
+    // Some clients tell no offsets.
+    const isGone = offset < 0 ? !values.has(`${driver.name}/${n}`) : offset >= (ends[partition] ?? 0)
+    return isGone && settledMs >= upToMs
+  })
   const mayBeGone = new Set(beyond.map(({ n }) => `${driver.name}/${n}`))
-  const forgone = new Set(
-    beyond.filter(({ outcome }) => outcome === 'ok').map(({ n }) => `${driver.name}/${n}`),
-  )
+  const forgone = new Set(beyond.filter(({ outcome }) => outcome === 'ok').map(({ n }) => `${driver.name}/${n}`))
   const isThere = ({ partition, offset, value }: SeenRecord): boolean =>
     offset < (ends[partition] ?? 0) || !mayBeGone.has(value)
-  const late = new Set(
-    loss.commits.filter(({ atMs }) => atMs >= loss.committedUpToMs).map(({ invoked }) => invoked),
-  )
+  const late = new Set(loss.commits.filter(({ atMs }) => atMs >= loss.committedUpToMs).map(({ invoked }) => invoked))
   const isBehindEnd = ({ partition, offset }: { partition: number; offset: number }): boolean =>
     offset <= (ends[partition] ?? 0)
   const anomalies =
@@ -97,9 +86,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
     switch (op.kind) {
       case 'produce': {
         const records = op.records.map((record) =>
-          forgone.has(record.value)
-            ? { ...record, outcome: 'indeterminate' as const, offset: -1 }
-            : record,
+          forgone.has(record.value) ? { ...record, outcome: 'indeterminate' as const, offset: -1 } : record,
         )
         return { ...op, records }
       }
@@ -114,9 +101,7 @@ function afterLoss(loss: LossFacts, history: History, { ends, values, asked }: N
         return { ...op, positions, outcome: late.has(op.invoked) ? 'indeterminate' : op.outcome }
       }
       case 'committed':
-        return op.invoked === asked?.invoked
-          ? { ...op, positions: op.positions.filter(isBehindEnd) }
-          : op
+        return op.invoked === asked?.invoked ? { ...op, positions: op.positions.filter(isBehindEnd) } : op
       default:
         return op
     }

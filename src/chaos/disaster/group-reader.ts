@@ -30,10 +30,7 @@ export interface AcknowledgedCommit {
 class CountingCoordinator extends Coordinator {
   requests = 0
 
-  override call<T>(
-    limits: RetryLimits,
-    attempt: (connection: BrokerConnection) => Promise<T>,
-  ): Promise<T> {
+  override call<T>(limits: RetryLimits, attempt: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     return super.call(limits, (connection) => {
       this.requests++
       return attempt(connection)
@@ -51,10 +48,7 @@ export class GroupReader {
   #closed = false
 
   constructor(env: ClientEnv, recorder: Recorder, where: TopicAt) {
-    this.#cluster = new Cluster(env, {
-      bootstrap: addressesOf(where.bootstrap),
-      clientId: GROUP,
-    })
+    this.#cluster = new Cluster(env, { bootstrap: addressesOf(where.bootstrap), clientId: GROUP })
     this.#consumer = new Consumer(this.#cluster)
     this.#coordinator = new CountingCoordinator(this.#cluster, GROUP)
     this.#recorder = recorder
@@ -65,9 +59,7 @@ export class GroupReader {
   async #read({ topic, partitions }: TopicAt): Promise<void> {
     const all = Array.from({ length: partitions }, (_, partition) => ({ topic, partition }))
     const committed = await this.#committed(all)
-    this.#consumer.assign(
-      all.map((one, i) => ({ ...one, from: { offset: Math.max(0, committed[i] ?? 0) } })),
-    )
+    this.#consumer.assign(all.map((one, i) => ({ ...one, from: { offset: Math.max(0, committed[i] ?? 0) } })))
     while (!this.#closed) {
       const begun = this.#recorder.begin(GROUP)
       const found = await this.#consumer.poll(POLL_MS)
@@ -85,9 +77,7 @@ export class GroupReader {
   }
 
   /** By partition; -1: nothing. */
-  async #committed(
-    all: readonly { readonly topic: string; readonly partition: number }[],
-  ): Promise<readonly number[]> {
+  async #committed(all: readonly { readonly topic: string; readonly partition: number }[]): Promise<readonly number[]> {
     const { requestTimeoutMs } = this.#cluster
     const begun = this.#recorder.begin(GROUP)
     const found = await fetchCommitted(this.#coordinator, GROUP, all, requestTimeoutMs)

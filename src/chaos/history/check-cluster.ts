@@ -27,8 +27,7 @@ function groupSkips(facts: Facts): Anomaly[] {
   for (const op of steps) {
     if (op.kind === 'poll') {
       if (op.group === undefined) continue
-      for (const record of op.records)
-        setOf(seen, `${op.group} ${nameOf(record)}`).add(record.offset)
+      for (const record of op.records) setOf(seen, `${op.group} ${nameOf(record)}`).add(record.offset)
       continue
     }
     for (const position of op.positions) {
@@ -52,11 +51,7 @@ function groupSkips(facts: Facts): Anomaly[] {
 }
 
 /** A poll counts when its records were handed out, a commit when it was asked for. */
-function momentOf(op: {
-  readonly kind: string
-  readonly invoked: number
-  readonly completed: number
-}): number {
+function momentOf(op: { readonly kind: string; readonly invoked: number; readonly completed: number }): number {
   return op.kind === 'poll' ? op.completed : op.invoked
 }
 
@@ -138,8 +133,7 @@ function reusedIdentities(facts: Facts): Anomaly[] {
     }
   }
   for (const op of facts.history) {
-    if (op.kind === 'identity')
-      note(op.producerId, `${op.process} (${describe(op)}, #${op.invoked})`)
+    if (op.kind === 'identity') note(op.producerId, `${op.process} (${describe(op)}, #${op.invoked})`)
   }
   for (const partition of facts.partitions.values()) {
     for (const { value, producerId = -1 } of partition.final?.records ?? []) {

@@ -49,11 +49,7 @@ function checkProcess(facts: Facts, ops: readonly (Poll | Assign)[]): Anomaly[] 
   return found
 }
 
-function inside(
-  partition: PartitionFacts,
-  op: Poll | Final,
-  records: readonly SeenRecord[],
-): Anomaly[] {
+function inside(partition: PartitionFacts, op: Poll | Final, records: readonly SeenRecord[]): Anomaly[] {
   const found: Anomaly[] = []
   const where = partition.name
   const trimmed = partition.mayBeTrimmedBelow(op.completed)
@@ -87,11 +83,7 @@ function across(partition: PartitionFacts, op: Poll, first: number, place: Place
 }
 
 /** A poll may hand out what was fetched before the records were deleted; only what it asked for later must be gone. */
-function untrimmed(
-  partition: PartitionFacts,
-  op: Poll | Final,
-  records: readonly SeenRecord[],
-): Anomaly[] {
+function untrimmed(partition: PartitionFacts, op: Poll | Final, records: readonly SeenRecord[]): Anomaly[] {
   if (op.kind === 'poll') return []
   const gone = partition.mustBeTrimmedBelow(op.invoked)
   const back = records.find(({ offset }) => offset < gone)
@@ -105,8 +97,7 @@ function checkFinal(facts: Facts, op: Final): Anomaly[] {
   if (partition === undefined) return []
   const where = partition.name
   const found = inside(partition, op, op.records)
-  const allowed =
-    partition.expiringSince < Infinity ? Infinity : partition.askedToTrimBelow(op.completed)
+  const allowed = partition.expiringSince < Infinity ? Infinity : partition.askedToTrimBelow(op.completed)
   if (op.logStart > allowed) {
     const text = `the log start offset is ${op.logStart}, but only records below ${allowed} were deleted`
     found.push({ name: 'unasked-trim', where, text })

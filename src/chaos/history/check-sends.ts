@@ -50,9 +50,7 @@ function between(ops: readonly Produce[]): Anomaly[] {
     for (const [where, list] of offsets(op)) {
       const extent: Extent = { first: Math.min(...list), last: Math.max(...list) }
       const before = earlier.get(where) ?? []
-      const clash = before.find(
-        (e) => e.last >= extent.first && (op.ordered || e.op.completed < op.invoked),
-      )
+      const clash = before.find((e) => e.last >= extent.first && (op.ordered || e.op.completed < op.invoked))
       if (clash !== undefined) {
         const text = `${describe(clash.op)} went to offset ${clash.last}, the later ${describe(op)} to ${extent.first}`
         found.push({ name: 'nonmonotonic-send', where, text })
@@ -64,10 +62,7 @@ function between(ops: readonly Produce[]): Anomaly[] {
 }
 
 /** Operations that can still tell something: a completed one with a lower offset than another completed one can't. */
-function kept<T extends { readonly op: Produce; readonly last: number }>(
-  before: readonly T[],
-  next: T,
-): T[] {
+function kept<T extends { readonly op: Produce; readonly last: number }>(before: readonly T[], next: T): T[] {
   const list = before.filter((e) => e.last > next.last || e.op.completed > next.op.invoked)
   return [...list.slice(-64), next]
 }

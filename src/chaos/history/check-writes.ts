@@ -32,9 +32,7 @@ function absent(partition: PartitionFacts, hasFinals: boolean): Anomaly[] {
     const lost = offset >= 0 && offset <= highest
     const place = offset < 0 ? 'without an offset' : `at offset ${offset}`
     const text = `${value} was acknowledged ${place} (${describe(sent.op)}), ${
-      lost
-        ? `but is missing, although the log was read up to offset ${highest}`
-        : 'but was never read'
+      lost ? `but is missing, although the log was read up to offset ${highest}` : 'but was never read'
     }`
     const records = [recordAt(partition, offset, value)]
     found.push({ name: lost ? 'lost-write' : 'unseen', where: partition.name, text, records })

@@ -35,12 +35,7 @@ for (const [name, plant] of Object.entries(plants) as [AnomalyName, Plant][]) {
 }
 
 let moment = 0
-const span = (process = 'p') => ({
-  process,
-  invokedMs: moment,
-  invoked: moment++,
-  completed: moment++,
-})
+const span = (process = 'p') => ({ process, invokedMs: moment, invoked: moment++, completed: moment++ })
 const at = { topic: 't#1', partition: 0 }
 const sent = (value: string, offset: number): HistoryOperation => ({
   kind: 'produce',
@@ -59,10 +54,7 @@ const poll = (...values: [number, string][]): HistoryOperation => ({
 test('a lost write in the middle, and a lost tail, without a final read', () => {
   const history = [sent('a', 0), sent('b', 1), sent('c', 2), sent('d', 3), poll([0, 'a'], [2, 'c'])]
   assert.deepEqual(names(checkHistory(history)), ['lost-write', 'unseen', 'int-poll-skip'])
-  assert.match(
-    checkHistory(history)[0]?.text ?? '',
-    /b was acknowledged at offset 1 .* up to offset 2/,
-  )
+  assert.match(checkHistory(history)[0]?.text ?? '', /b was acknowledged at offset 1 .* up to offset 2/)
 })
 
 test('an indeterminate write may be there or not, but not in two places', () => {
@@ -77,14 +69,7 @@ test('an indeterminate write may be there or not, but not in two places', () => 
 })
 
 test('what was deleted on purpose is no loss, and no skip', () => {
-  const trim: HistoryOperation = {
-    kind: 'trim',
-    ...at,
-    offset: 2,
-    outcome: 'ok',
-    logStart: 2,
-    ...span('admin'),
-  }
+  const trim: HistoryOperation = { kind: 'trim', ...at, offset: 2, outcome: 'ok', logStart: 2, ...span('admin') }
   const history = [sent('a', 0), sent('b', 1), trim, sent('c', 2), poll([2, 'c'])]
   const final: HistoryOperation = {
     kind: 'final',
@@ -141,8 +126,6 @@ test('a commit that was retried may take effect late, one that was not may not',
     ...span('admin'),
   })
   assert.deepEqual(checkHistory([commit(3, true), commit(5, false), found(3)]), [])
-  assert.deepEqual(names(checkHistory([commit(3, false), commit(5, false), found(3)])), [
-    'stale-commit',
-  ])
+  assert.deepEqual(names(checkHistory([commit(3, false), commit(5, false), found(3)])), ['stale-commit'])
   assert.deepEqual(names(checkHistory([commit(3, false), found(-1)])), ['lost-commit'])
 })

@@ -50,8 +50,7 @@ export class Recorder {
   /** Its answer came, or it was given up. Undefined: it told nothing. */
   end(begun: Begun, body: Body | undefined): void {
     const entry = this.#open.get(begun.invoked)
-    if (entry === undefined)
-      throw new Error(`operation ${begun.invoked} has not begun, or has ended`)
+    if (entry === undefined) throw new Error(`operation ${begun.invoked} has not begun, or has ended`)
     this.#open.delete(begun.invoked)
     entry.body = body
     entry.completed = this.#moment++

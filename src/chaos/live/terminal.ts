@@ -51,10 +51,7 @@ export class ScreenFrame {
   /** To the first line of what was drawn. In a window that became narrower, its lines have been folded into more. */
   #back(): string {
     const { columns } = this.#terminal.size()
-    const up = this.#shown.reduce(
-      (sum, line) => sum + Math.max(1, Math.ceil(line.length / Math.max(1, columns))),
-      0,
-    )
+    const up = this.#shown.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / Math.max(1, columns))), 0)
     return up === 0 ? '' : `\x1b[${up}A\r`
   }
 }

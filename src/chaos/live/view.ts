@@ -62,12 +62,7 @@ class RedrawnView implements LiveView {
 
   #draw(above?: string): void {
     if (this.#over) return
-    const shown: Shown = {
-      title: this.#title,
-      phase: this.#phase,
-      now: this.#now,
-      rates: this.#rates,
-    }
+    const shown: Shown = { title: this.#title, phase: this.#phase, now: this.#now, rates: this.#rates }
     this.#frame.draw(frameLines(shown, this.#terminal.size().columns, this.#paint), above)
   }
 }

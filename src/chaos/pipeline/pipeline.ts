@@ -78,9 +78,7 @@ export class Pipeline {
     const { options, bootstrap, stopping } = this.#parts
     const { topic: input, partitions, replicas: replicationFactor } = options
     const [groupId, output] = [this.#groupId, this.#output]
-    await stopping.before(
-      createTopic(this.#cluster, { name: output, partitions, replicationFactor }),
-    )
+    await stopping.before(createTopic(this.#cluster, { name: output, partitions, replicationFactor }))
     this.#follower = new OutputReader(this.#cluster, this.#partitionsOf(output))
     this.#workers = new PipelineWorkers(
       PROTOCOLS.map((protocol, i) => ({
@@ -145,10 +143,7 @@ export class Pipeline {
         checkOutput(input, { topic: this.#output, reader, records, isComplete })
       const atEnd = check('a consumer that read the output at the end', last)
       const meanwhile = check('the consumer that read the output during the run', follower)
-      this.anomalies = [
-        ...atEnd,
-        ...meanwhile.filter(({ name }) => !atEnd.some((other) => other.name === name)),
-      ]
+      this.anomalies = [...atEnd, ...meanwhile.filter(({ name }) => !atEnd.some((other) => other.name === name))]
     }
     const inputs = input.reduce((sum, { records }) => sum + records.length, 0)
     this.#checked = { inputs, outputs: last.records.length }

@@ -30,10 +30,7 @@ async function until(holds: () => boolean): Promise<void> {
 test('bytes wait in the direction that is cut and travel on after the healing', async (t) => {
   const ports = await portsByName()
   const port = (name: string) => ports.get(name) ?? 0
-  const links = new Links([1, 2], {
-    raftPort: (id) => port(String(id)),
-    linkPort: (from, to) => port(`${from} ${to}`),
-  })
+  const links = new Links([1, 2], { raftPort: (id) => port(String(id)), linkPort: (from, to) => port(`${from} ${to}`) })
   await links.open()
   const server = createServer().listen(port('2'), '127.0.0.1')
   await once(server, 'listening')

@@ -74,9 +74,7 @@ export class Links {
       here.destroy()
       there?.destroy()
     }
-    await Promise.all(
-      this.#servers.map((server) => new Promise((resolve) => server.close(resolve))),
-    )
+    await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))))
   }
 
   #listen(dialler: number, target: number): Promise<void> {
@@ -119,11 +117,7 @@ export class Links {
   }
 
   #dial(pair: Pair): Socket {
-    const there = connect({
-      port: this.#ports.raftPort(pair.target),
-      host: '127.0.0.1',
-      noDelay: true,
-    })
+    const there = connect({ port: this.#ports.raftPort(pair.target), host: '127.0.0.1', noDelay: true })
     there.on('error', () => this.#end(pair))
     there.on('close', () => this.#end(pair))
     return there

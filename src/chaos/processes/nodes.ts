@@ -213,9 +213,7 @@ export class ClusterProcesses {
         '--raft',
         `127.0.0.1:${this.raftPort(id)}`,
         ...(this.#founders.includes(id) ? ['--peers', peers.join()] : ['--join', seeds.join()]),
-        ...(this.#taps === undefined
-          ? []
-          : ['--advertised-kafka', `127.0.0.1:${this.tapPort(id)}`]),
+        ...(this.#taps === undefined ? [] : ['--advertised-kafka', `127.0.0.1:${this.tapPort(id)}`]),
         ...settings,
         ...(this.#configured.get(id) ?? []),
       ],

@@ -20,11 +20,7 @@ export interface CommandOptions {
 }
 
 /** Runs a command to its end. Never rejects for an exit code; rejects when the command can't start or runs too long. */
-export function run(
-  command: string,
-  args: readonly string[],
-  options: CommandOptions = {},
-): Promise<Finished> {
+export function run(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Finished> {
   const timeoutMs = options.timeoutMs ?? 60_000
   const startedMs = Date.now()
   return new Promise((resolve, reject) => {
@@ -62,11 +58,7 @@ export function run(
 }
 
 /** As `run`, and rejects unless the exit code is 0; the error says what the command printed. */
-export async function runOk(
-  command: string,
-  args: readonly string[],
-  options: CommandOptions = {},
-): Promise<Finished> {
+export async function runOk(command: string, args: readonly string[], options: CommandOptions = {}): Promise<Finished> {
   const done = await run(command, args, options)
   if (done.code !== 0) {
     const said = (done.stderr + done.stdout.toString()).slice(-3000)
@@ -76,9 +68,7 @@ export async function runOk(
 }
 
 export function show(command: string, args: readonly string[]): string {
-  const words = [command, ...args].map((word) =>
-    /^[\w./:=@,+-]+$/.test(word) ? word : JSON.stringify(word),
-  )
+  const words = [command, ...args].map((word) => (/^[\w./:=@,+-]+$/.test(word) ? word : JSON.stringify(word)))
   const line = words.join(' ')
   return line.length > 400 ? `${line.slice(0, 400)}…` : line
 }

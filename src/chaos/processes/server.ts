@@ -70,11 +70,7 @@ export abstract class ProcessServer {
     return path.join(this.options.directory, 'server.out')
   }
 
-  protected async launch(
-    command: string,
-    args: readonly string[],
-    env: NodeJS.ProcessEnv,
-  ): Promise<number> {
+  protected async launch(command: string, args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
     if (this.child !== undefined) throw new Error('the server is already running')
     // Whoever listens there would answer in the place of ours, and get all that is meant for it.
     if (!(await isFree(this.port))) {
@@ -97,9 +93,7 @@ export abstract class ProcessServer {
     })
     await firstAnswer(this.port, 60_000, () => {
       if (child.exitCode !== null || child.signalCode !== null) {
-        throw new Error(
-          `the server exited during startup (${child.exitCode ?? child.signalCode})\n${this.tail()}`,
-        )
+        throw new Error(`the server exited during startup (${child.exitCode ?? child.signalCode})\n${this.tail()}`)
       }
     })
     return performance.now() - startedMs
@@ -190,16 +184,11 @@ export const apiVersionsRequest = Buffer.from([0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0
 const POLL_MS = 20
 
 /** Sends ApiVersions until it is answered. `watch` may throw to give up. */
-export async function firstAnswer(
-  port: number,
-  timeoutMs: number,
-  watch: () => void,
-): Promise<void> {
+export async function firstAnswer(port: number, timeoutMs: number, watch: () => void): Promise<void> {
   const endMs = Date.now() + timeoutMs
   while (!(await answers(port))) {
     watch()
-    if (Date.now() > endMs)
-      throw new Error(`nothing responded on port ${port} within ${timeoutMs} ms`)
+    if (Date.now() > endMs) throw new Error(`nothing responded on port ${port} within ${timeoutMs} ms`)
     // Each attempt takes CPU time from the server that is starting.
     await sleep(POLL_MS)
   }

@@ -32,9 +32,7 @@ const levels = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█']
 /** One character for each value; nothing at all is a space, so that gaps are seen. */
 export function sparkline(values: readonly number[]): string {
   const top = Math.max(...values)
-  return values
-    .map((value) => (value <= 0 ? ' ' : (levels[Math.ceil((value / top) * 8) - 1] ?? ' ')))
-    .join('')
+  return values.map((value) => (value <= 0 ? ' ' : (levels[Math.ceil((value / top) * 8) - 1] ?? ' '))).join('')
 }
 
 /** The next of 1, 2, 5, 10, 20, 50, … that is not below `value`. */

@@ -18,10 +18,7 @@ const done: { readonly [K in NodeFault]: { readonly one: string; readonly many: 
 /** Undefined: no fault at all. */
 export function faultsDone(faults: readonly Fault[]): string | undefined {
   const commands = faults.filter(({ kind }) => kind === 'command').length
-  const clauses = [
-    ...nodeClause(faults),
-    ...(commands > 0 ? [`the fault command ran ${times(commands)}`] : []),
-  ]
+  const clauses = [...nodeClause(faults), ...(commands > 0 ? [`the fault command ran ${times(commands)}`] : [])]
   return clauses.length === 0 ? undefined : clauses.join(' and ')
 }
 
@@ -38,9 +35,7 @@ function nodeClause(faults: readonly Fault[]): string[] {
   const subject = typeof only === 'number' ? `node ${only}` : 'nodes'
   const parts = kinds.map(({ kind, of }) => `${done[kind][verb]} ${times(of.length)}`)
   // "were killed twice, frozen once and had a full disk once"
-  return [
-    `${subject} ${enumerated(parts.map((part, i) => (i === 0 ? part : part.replace(/^(was|were) /, ''))))}`,
-  ]
+  return [`${subject} ${enumerated(parts.map((part, i) => (i === 0 ? part : part.replace(/^(was|were) /, ''))))}`]
 }
 
 /** "nodes 1, 2 and 3 were killed twice each", or only how often where that differs or is not known. */

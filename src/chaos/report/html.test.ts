@@ -24,9 +24,7 @@ test('the page needs nothing else and runs nothing', () => {
   const text = page(sampleFindings())
   assert.match(text, /^<!doctype html>\n<html lang="en">/)
   assert.match(text, /default-src 'none'/)
-  for (const reference of text.matchAll(
-    /(?:href|src|url|srcset|action)\s*[=(]\s*["']?([^"')\s>]*)/g,
-  )) {
+  for (const reference of text.matchAll(/(?:href|src|url|srcset|action)\s*[=(]\s*["']?([^"')\s>]*)/g)) {
     assert.match(reference[1] ?? '', /^data:/)
   }
   assert.ok(!/https?:|<script|@import|\son\w+=/.test(text))
@@ -35,9 +33,7 @@ test('the page needs nothing else and runs nothing', () => {
 test('every element is closed where it should be', () => {
   const open: string[] = []
   const single = new Set(['meta', 'link', 'path'])
-  for (const [tag, close, name = ''] of page(longFindings({ anomalies })).matchAll(
-    /<(\/?)([a-z]\w*)[^>]*>/g,
-  )) {
+  for (const [tag, close, name = ''] of page(longFindings({ anomalies })).matchAll(/<(\/?)([a-z]\w*)[^>]*>/g)) {
     if (close === '/') assert.equal(open.pop(), name)
     else if (!single.has(name) || (name === 'path' && !tag.endsWith('/>'))) open.push(name)
   }
@@ -53,12 +49,7 @@ test('what was logged stays text, wherever it stands', () => {
       what: hostile,
       command: hostile,
       givenCluster: hostile,
-      phases: phases.map((phase) => ({
-        ...phase,
-        name: hostile,
-        unmet: [hostile],
-        errors: { [hostile]: 1 },
-      })),
+      phases: phases.map((phase) => ({ ...phase, name: hostile, unmet: [hostile], errors: { [hostile]: 1 } })),
       faults: faults.map((fault) => ({ ...fault, text: hostile })),
       readBack: [...readBack, { client: hostile, result: 'failed', text: hostile }],
     }),
@@ -74,9 +65,7 @@ test('a run of twenty minutes with thousands of anomalies stays under 300 KB', (
 
 test('the verdict comes first, and what went wrong before any figure', () => {
   const text = page(sampleFindings({ anomalies: anomalies.slice(0, 2) }))
-  const places = ['<h1>', 'What went wrong', '<svg', 'Phase by phase'].map((part) =>
-    text.indexOf(part),
-  )
+  const places = ['<h1>', 'What went wrong', '<svg', 'Phase by phase'].map((part) => text.indexOf(part))
   assert.ok(places.every((place) => place > 0))
   assert.deepEqual(
     places,

@@ -46,9 +46,7 @@ export function renderHtml(report: ChaosReport): string {
         <header class="${verdict.outcome}">
           <p>Chronik chaos · ${scenario} · ${calendar(startedMs)} · ${roughly(durationMs)}</p>
           <h1>${verdict.headline}</h1>
-          <div class="verdict">
-            ${verdict.sentences.map((sentence) => html`<p>${sentence}</p>`)}
-          </div>
+          <div class="verdict">${verdict.sentences.map((sentence) => html`<p>${sentence}</p>`)}</div>
           <div class="limits">
             <h2>Limits of this result</h2>
             <ul>
@@ -126,8 +124,7 @@ function anomaliesSection({ anomalies }: ChaosReport): Markup | undefined {
   return html`<section>
     <h2>What went wrong</h2>
     <p>
-      Each anomaly violates a guarantee. The command below it repeats the run with the same seed;
-      timing may differ.
+      Each anomaly violates a guarantee. The command below it repeats the run with the same seed; timing may differ.
     </p>
     ${groups.map(anomalyBlock)}
   </section>`
@@ -138,8 +135,7 @@ const recordsMax = 100
 
 function anomalyBlock({ name, meaning, all, first, places }: AnomalyGroup): Markup {
   const records = all.flatMap((anomaly) => anomaly.records)
-  const more =
-    all.length > findingsMax && html`<li>and ${grouped(all.length - findingsMax)} more</li>`
+  const more = all.length > findingsMax && html`<li>and ${grouped(all.length - findingsMax)} more</li>`
   return html`<div class="anomaly">
     <h3><code>${name}</code> ${times(all.length)}, in ${placesShort(places, 8)}</h3>
     <p>${meaning}</p>
@@ -154,14 +150,8 @@ function anomalyBlock({ name, meaning, all, first, places }: AnomalyGroup): Mark
 function recordList(records: readonly AnomalyRecord[]): Markup {
   const named = records
     .slice(0, recordsMax)
-    .map(
-      ({ partition, offset, value }) =>
-        `partition ${partition}, offset ${offset ?? 'unknown'}: ${value}`,
-    )
-  const more =
-    records.length > recordsMax
-      ? [`and ${grouped(records.length - recordsMax)} more in report.json`]
-      : []
+    .map(({ partition, offset, value }) => `partition ${partition}, offset ${offset ?? 'unknown'}: ${value}`)
+  const more = records.length > recordsMax ? [`and ${grouped(records.length - recordsMax)} more in report.json`] : []
   return html`<details>
     <summary>${count(records.length, 'record')} affected</summary>
     <pre>${[...named, ...more].join('\n')}</pre>
@@ -192,10 +182,10 @@ function proofSection({ readBack }: ChaosReport): Markup {
   return html`<section>
     <h2>How this was checked</h2>
     <p>
-      Every record had a unique value, and the client recorded the outcome of each: acknowledged,
-      rejected or unknown. After the last fault, the whole log was read and compared with this
-      history. An acknowledged record must be present and unchanged. A rejected record must be
-      absent. A record with an unknown outcome may be present or absent.
+      Every record had a unique value, and the client recorded the outcome of each: acknowledged, rejected or unknown.
+      After the last fault, the whole log was read and compared with this history. An acknowledged record must be
+      present and unchanged. A rejected record must be absent. A record with an unknown outcome may be present or
+      absent.
     </p>
     <ul>
       ${readBack.map((reader) => html`<li>${readerLine(reader)}</li>`)}
@@ -216,10 +206,7 @@ function runSection(report: ChaosReport): Markup {
     ['Chronik', chronik],
     ['Rounds', rounds === repeat ? String(rounds) : `${rounds} of ${repeat}`],
     ['Seed', String(seed)],
-    [
-      'Machine',
-      `${count(machine.cores, 'core')}, ${grouped(machine.memoryBytes / 2 ** 30)} GiB, ${machine.platform}`,
-    ],
+    ['Machine', `${count(machine.cores, 'core')}, ${grouped(machine.memoryBytes / 2 ** 30)} GiB, ${machine.platform}`],
     ['Load average before the run', machine.load.toFixed(1)],
     ['Report', id],
   ]

@@ -7,8 +7,7 @@ import { limitsOf, lossLeftOpen } from './limits.ts'
 const [kill] = sampleFindings().faults
 assert.ok(kill)
 const kills = (often: number): Fault[] => Array.from({ length: often }, () => kill)
-const first = (changes: Partial<Findings>): string | undefined =>
-  limitsOf(sampleFindings(changes))[0]
+const first = (changes: Partial<Findings>): string | undefined => limitsOf(sampleFindings(changes))[0]
 
 test('a run says how much its kills show, what its load was, and that no power was cut', () => {
   const [shown, ...others] = limitsOf(sampleFindings())
@@ -30,10 +29,7 @@ test('the bound is the loss that as many faults would miss in one of twenty runs
     assert.ok(Math.abs(missed - 0.05) < 1e-9)
   }
   assert.match(first({ faults: kills(1) }) ?? '', /^After 1 kill .* at most 95%,/)
-  assert.match(
-    first({ faults: kills(298) }) ?? '',
-    /at most 1\.1%, .*; 299 kills would lower this bound to 1%\.$/,
-  )
+  assert.match(first({ faults: kills(298) }) ?? '', /at most 1\.1%, .*; 299 kills would lower this bound to 1%\.$/)
   assert.match(first({ faults: kills(299) }) ?? '', /at most 1%, with 95% confidence\.$/)
 })
 

@@ -23,8 +23,7 @@ export function lossLeftOpen(faults: number): number {
 
 function ofFaults(findings: Findings): string[] {
   const { faults, anomalies } = findings
-  if (faults.length === 0)
-    return ['No faults were injected, so this run says nothing about fault tolerance.']
+  if (faults.length === 0) return ['No faults were injected, so this run says nothing about fault tolerance.']
   if (!isProven(findings) || anomalies.length > 0) return []
   // Nodes that are destroyed together are one disaster.
   const disasters = findings.failovers.filter(({ what }) => what === 'not in the backup').length
@@ -33,12 +32,9 @@ function ofFaults(findings: Findings): string[] {
   const noun = disasters > 0 ? 'disaster' : isKill ? 'kill' : 'fault'
   const bound = percent(lossLeftOpen(often))
   const needed = Math.ceil(Math.log(CHANCE_UNSEEN) / Math.log(1 - RARE))
-  const more =
-    often < needed ? `; ${needed} ${noun}s would lower this bound to ${percent(RARE)}` : ''
+  const more = often < needed ? `; ${needed} ${noun}s would lower this bound to ${percent(RARE)}` : ''
   const passed = `After ${count(often, noun)} without a loss`
-  return [
-    `${passed}, the probability that one ${noun} loses data is at most ${bound}, with 95% confidence${more}.`,
-  ]
+  return [`${passed}, the probability that one ${noun} loses data is at most ${bound}, with 95% confidence${more}.`]
 }
 
 /** Rounded up, since it is a bound. */

@@ -23,10 +23,7 @@ export const reportMetrics: readonly ReportMetric[] = [
   gauge('chronik_suspect_replicas', 'Suspect replicas (not voting)', 'sum'),
   counter('chronik_elections_total', 'Elections'),
   counter('chronik_leader_changes_total', 'Leader changes'),
-  {
-    ...gauge('process_resident_memory_bytes', 'Resident memory of the largest node', 'max'),
-    unit: 'bytes',
-  },
+  { ...gauge('process_resident_memory_bytes', 'Resident memory of the largest node', 'max'), unit: 'bytes' },
 ]
 
 function gauge(name: string, meaning: string, of: 'sum' | 'max'): ReportMetric {

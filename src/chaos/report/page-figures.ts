@@ -15,8 +15,8 @@ export function phasesSection({ phases }: ChaosReport): Markup | undefined {
   return html`<section>
     <h2>Phase by phase</h2>
     <p>
-      Record counts and produce latency. The longest gap is the longest time without any
-      acknowledgement while records were waiting for one.
+      Record counts and produce latency. The longest gap is the longest time without any acknowledgement while records
+      were waiting for one.
     </p>
     ${tableOf(titles, phases.map(phaseCells))}
   </section>`
@@ -24,13 +24,8 @@ export function phasesSection({ phases }: ChaosReport): Markup | undefined {
 
 function phaseCells(phase: Phase): PageCell[] {
   const { name, attempted, acknowledged, failed, indeterminate, latencyMs, unavailableMs } = phase
-  const errors = Object.entries(phase.errors).map(
-    ([error, often]) => `${grouped(often)} × ${error}`,
-  )
-  const doubtful = (value: number): PageCell => ({
-    said: grouped(value),
-    ...(value > 0 ? { className: 'some' } : {}),
-  })
+  const errors = Object.entries(phase.errors).map(([error, often]) => `${grouped(often)} × ${error}`)
+  const doubtful = (value: number): PageCell => ({ said: grouped(value), ...(value > 0 ? { className: 'some' } : {}) })
   const times = latencyMs === null ? [] : [latencyMs.p50, latencyMs.p99, latencyMs.max]
   const unmet = phase.unmet.map((text) => html`<small class="bad">${text}</small>`)
   return [
@@ -48,20 +43,11 @@ function phaseCells(phase: Phase): PageCell[] {
 
 const spreads: { readonly [K in FailoverKind]: readonly [title: string, meaning: string] } = {
   'new leader': ['New leaders', 'from a fault until every partition had a leader again'],
-  'next acknowledgement': [
-    'Next acknowledgement',
-    'from a fault until a new record was acknowledged',
-  ],
+  'next acknowledgement': ['Next acknowledgement', 'from a fault until a new record was acknowledged'],
   recovery: ['Restart', 'from the start of a node until it was ready'],
   'back in sync': ['Back in sync', 'from the start of a node until its replicas had caught up'],
-  'not in the backup': [
-    'Not in the backup',
-    'from the recovery point of the backup to the disaster',
-  ],
-  'first record restored': [
-    'First record restored',
-    'from the disaster until the first record could be read again',
-  ],
+  'not in the backup': ['Not in the backup', 'from the recovery point of the backup to the disaster'],
+  'first record restored': ['First record restored', 'from the disaster until the first record could be read again'],
   'all restored': ['All restored', 'from the disaster until the restore was complete'],
 }
 
@@ -111,9 +97,7 @@ function spread(kind: FailoverKind, values: readonly number[], of: Distribution)
 function spreadText({ count: often, median, p90, max }: Distribution): string {
   if (often === 1) return `Measured once: ${lasting(max)}`
   // A number and its unit stay on one line.
-  const [typical, most, longest] = [median, p90, max].map((ms) =>
-    lasting(ms).replace(' ', '\u00a0'),
-  )
+  const [typical, most, longest] = [median, p90, max].map((ms) => lasting(ms).replace(' ', '\u00a0'))
   return `${grouped(often)} measurements: median ${typical}, p90 ${most}, max ${longest}`
 }
 
@@ -132,8 +116,8 @@ export function metricsSection(report: ChaosReport): Markup | undefined {
   return html`<section>
     <h2>Node metrics</h2>
     <p>
-      Scraped before, during and after each fault. Each cell shows the median over all faults, and
-      the maximum where it differs.
+      Scraped before, during and after each fault. Each cell shows the median over all faults, and the maximum where it
+      differs.
     </p>
     ${tableOf(columns, cells)}
   </section>`

@@ -15,8 +15,7 @@ const theme = css`
     --warn: light-dark(#955300, #f0b03f);
     --bad: light-dark(#bf2a1f, #ff8178);
     --data: light-dark(#2c62d6, #7ea2ff);
-    --mono:
-      ui-monospace, 'SF Mono', 'Cascadia Mono', 'DejaVu Sans Mono', Menlo, Consolas, monospace;
+    --mono: ui-monospace, 'SF Mono', 'Cascadia Mono', 'DejaVu Sans Mono', Menlo, Consolas, monospace;
     font:
       16px/1.5 system-ui,
       -apple-system,

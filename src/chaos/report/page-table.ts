@@ -16,10 +16,7 @@ export interface PageCell {
 }
 
 /** For few narrow columns and many rows. The first column names the row. */
-export function smallTable(
-  titles: readonly string[],
-  rows: readonly (readonly string[])[],
-): Markup {
+export function smallTable(titles: readonly string[], rows: readonly (readonly string[])[]): Markup {
   return html`<table class="small">
     <thead>
       <tr>
@@ -39,10 +36,7 @@ export function smallTable(
 }
 
 /** The first column names the row. */
-export function tableOf(
-  columns: readonly Column[],
-  rows: readonly (readonly PageCell[])[],
-): Markup {
+export function tableOf(columns: readonly Column[], rows: readonly (readonly PageCell[])[]): Markup {
   const titles = columns.map(({ title, words }) => {
     const className = words === true && html` class="words"`
     return html`<th role="columnheader" scope="col" ${className}>${title}</th>`

@@ -69,10 +69,7 @@ export function clock(ms: number): string {
 }
 
 export function line(className: string, x1: number, y1: number, x2: number, y2: number): Markup {
-  return html`<path
-    class="${className}"
-    d="M${digits(x1)} ${digits(y1)}L${digits(x2)} ${digits(y2)}"
-  />`
+  return html`<path class="${className}" d="M${digits(x1)} ${digits(y1)}L${digits(x2)} ${digits(y2)}" />`
 }
 
 export function label(

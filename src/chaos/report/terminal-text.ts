@@ -6,17 +6,12 @@ export type Style = Parameters<typeof styleText>[0]
 export type Paint = (style: Style, text: string) => string
 
 export function paintWith(colour: boolean): Paint {
-  return colour
-    ? (style, text) => styleText(style, text, { validateStream: false })
-    : (_, text) => text
+  return colour ? (style, text) => styleText(style, text, { validateStream: false }) : (_, text) => text
 }
 
 /** Values come from logs, and a terminal obeys control characters; they are shown as `\x1b`. */
 export function printable(text: string): string {
-  return text.replace(
-    /\p{C}/gu,
-    (character) => `\\x${(character.codePointAt(0) ?? 0).toString(16).padStart(2, '0')}`,
-  )
+  return text.replace(/\p{C}/gu, (character) => `\\x${(character.codePointAt(0) ?? 0).toString(16).padStart(2, '0')}`)
 }
 
 /** Lines of at most `width` columns, whatever breaks the text had. Words that are longer, such as commands, are left whole. */

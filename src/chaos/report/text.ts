@@ -63,10 +63,7 @@ const phaseHead = ['Phase', 'sent', 'acked', 'rejected', 'unknown', 'p50', 'p99'
 
 function ofPhases(phases: readonly Phase[], width: number, paint: Paint): string[] {
   if (phases.length === 0) return []
-  const rows = (say: (value: number) => string) => [
-    phaseHead,
-    ...phases.map((phase) => phaseRow(phase, say)),
-  ]
+  const rows = (say: (value: number) => string) => [phaseHead, ...phases.map((phase) => phaseRow(phase, say))]
   const exact = aligned(rows(grouped))
   const fits = exact.every((line) => line.length <= width)
   const [head = '', ...lines] = fits ? exact : narrow(rows(short), width)
@@ -147,8 +144,7 @@ function ofAnomaly(group: AnomalyGroup, width: number, paint: Paint): string[] {
   const named = records
     .slice(0, recordsMax)
     .map(({ partition, offset, value }) => `${partition}@${offset ?? '?'} ${value}`)
-  const more = (total: number, shown: number): string[] =>
-    total > shown ? [`and ${grouped(total - shown)} more`] : []
+  const more = (total: number, shown: number): string[] => (total > shown ? [`and ${grouped(total - shown)} more`] : [])
   return [
     paint(['bold', 'red'], cut(printable(title), width)),
     ...wrapped(meaning, width, '  '),

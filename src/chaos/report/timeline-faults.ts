@@ -66,8 +66,6 @@ export function faultLabels(
     return [{ text, x: begin, row }]
   })
   const rows = Math.max(0, ...placed.map(({ row }) => row + 1))
-  const drawn = placed.map(({ text, x, row }) =>
-    label(text, { x, y: (rows - row) * rowHeight - 3 }, 'fault-label'),
-  )
+  const drawn = placed.map(({ text, x, row }) => label(text, { x, y: (rows - row) * rowHeight - 3 }, 'fault-label'))
   return { height: rows * rowHeight + 2, drawn }
 }

@@ -43,9 +43,7 @@ function lane(report: ChaosReport, node: number, area: Area, y: number): Markup 
       const at = { x: x + width / 2, y: y + 14, anchor: 'middle' } as const
       return label(String(partitions), at, 'on-led')
     })
-  const down = report.nodesDown
-    .filter((span) => span.node === node)
-    .map((span) => downBar(span, area, y))
+  const down = report.nodesDown.filter((span) => span.node === node).map((span) => downBar(span, area, y))
   const name = area.left > 55 ? `node ${node}` : String(node)
   return html`${label(name, { x: area.left - 8, y: y + 14, anchor: 'end' })}${down}${filled}${numbers}`
 }

@@ -99,9 +99,7 @@ function throughput({ slices, area, y }: PanelInput): Panel {
   const rates = whole.map((records) => (records * 1000) / everyMs)
   const top = niceCeiling(Math.max(...rates))
   const [from, to] = [y + titleHeight, y + titleHeight + 110]
-  const points = rates.map(
-    (rate, i) => [xOf(area, (i + 0.5) * everyMs), to - ((to - from) * rate) / top] as const,
-  )
+  const points = rates.map((rate, i) => [xOf(area, (i + 0.5) * everyMs), to - ((to - from) * rate) / top] as const)
   const [first = [0, 0], last = [0, 0]] = [points[0], points.at(-1)]
   const curve = polyline(points)
   return {
@@ -150,8 +148,7 @@ function latency({ slices, area, y }: PanelInput): Panel {
   const low = Math.floor(Math.log10(Math.max(0.1, Math.min(...known))))
   const high = Math.max(low + 1, Math.ceil(Math.log10(Math.max(0.1, ...known))))
   const [from, to] = [y + titleHeight, y + titleHeight + 80]
-  const yOf = (ms: number): number =>
-    to - ((to - from) * (Math.log10(Math.max(10 ** low, ms)) - low)) / (high - low)
+  const yOf = (ms: number): number => to - ((to - from) * (Math.log10(Math.max(10 ** low, ms)) - low)) / (high - low)
   const powers = Array.from({ length: high - low + 1 }, (_, i) => 10 ** (low + i))
   return {
     height: titleHeight + 80,

@@ -41,10 +41,7 @@ librdkafka read the same log, record by record.`,
     {
       faults: killed(2, 20),
       totals: { ...nothing, failed: 3 },
-      readBack: [
-        ...readBack.slice(0, 1),
-        { client: 'librdkafka', result: 'skipped', text: 'It is not installed.' },
-      ],
+      readBack: [...readBack.slice(0, 1), { client: 'librdkafka', result: 'skipped', text: 'It is not installed.' }],
     },
     `passed: Nothing was lost.
 18,000 records were acknowledged while node 2 was killed 20 times; all of them were read back, once and in order.
@@ -101,12 +98,7 @@ librdkafka read the same log, record by record.`,
   ],
   [
     'interrupted before anything could be read',
-    {
-      totals: nothing,
-      rounds: 0,
-      readBack: [],
-      end: { how: 'interrupted', text: 'Ctrl-C after 12 s.' },
-    },
+    { totals: nothing, rounds: 0, readBack: [], end: { how: 'interrupted', text: 'Ctrl-C after 12 s.' } },
     `inconclusive: Interrupted before the log was read back.
 Ctrl-C after 12 s. 0 of 3 rounds were complete.
 18,000 records were acknowledged while nodes 1, 2 and 3 were killed once each.`,

@@ -51,15 +51,10 @@ function failureOf(findings: Findings): Reason | undefined {
   if (end.how === 'not-recovered') {
     return { headline: `${safe} cluster did not recover.`, sentences: [end.text] }
   }
-  const unmet = phases.flatMap((phase) =>
-    phase.unmet.map((text) => `In the phase “${phase.name}”: ${text}`),
-  )
+  const unmet = phases.flatMap((phase) => phase.unmet.map((text) => `In the phase “${phase.name}”: ${text}`))
   if (unmet.length === 0) return undefined
   const more = unmet.length > 3 ? [`${count(unmet.length - 3, 'more expectation')} failed.`] : []
-  return {
-    headline: `${safe} cluster did not behave as expected.`,
-    sentences: [...unmet.slice(0, 3), ...more],
-  }
+  return { headline: `${safe} cluster did not behave as expected.`, sentences: [...unmet.slice(0, 3), ...more] }
 }
 
 function doubtOf(findings: Findings): Reason | undefined {
@@ -69,10 +64,7 @@ function doubtOf(findings: Findings): Reason | undefined {
   }
   if (totals.acknowledged === 0) {
     const headline = 'This run proves nothing: no record was acknowledged.'
-    return {
-      headline,
-      sentences: end.how === 'interrupted' ? interruption(findings, end.text) : [],
-    }
+    return { headline, sentences: end.how === 'interrupted' ? interruption(findings, end.text) : [] }
   }
   if (end.how === 'interrupted') {
     const headline = isProven(findings)
@@ -80,8 +72,7 @@ function doubtOf(findings: Findings): Reason | undefined {
       : 'Interrupted before the log was read back.'
     return { headline, sentences: interruption(findings, end.text) }
   }
-  if (!isProven(findings))
-    return { headline: 'Not proven: the log was not read back.', sentences: [] }
+  if (!isProven(findings)) return { headline: 'Not proven: the log was not read back.', sentences: [] }
   if (findings.pipeline?.checked !== null) return undefined
   return { headline: 'Not proven: the output was not checked.', sentences: [] }
 }
@@ -98,12 +89,7 @@ export function isProven({ totals, readBack }: Findings): boolean {
 }
 
 function whatIsKnown(findings: Findings): string[] {
-  return [
-    ofAcknowledged(findings),
-    ...ofOthers(findings),
-    ...ofReaders(findings),
-    ...ofPipeline(findings),
-  ]
+  return [ofAcknowledged(findings), ...ofOthers(findings), ...ofReaders(findings), ...ofPipeline(findings)]
 }
 
 function ofPipeline({ pipeline, anomalies }: Findings): string[] {

@@ -16,10 +16,7 @@ import { kafkaAddresses } from '../subject.ts'
 
 const WAIT = ['--wait-seconds', '120']
 
-export interface OperatorParts extends Pick<
-  StageParts,
-  'monitor' | 'journal' | 'view' | 'stopping'
-> {
+export interface OperatorParts extends Pick<StageParts, 'monitor' | 'journal' | 'view' | 'stopping'> {
   readonly env: ClientEnv
   readonly options: ChaosOptions
   readonly subject: OwnCluster

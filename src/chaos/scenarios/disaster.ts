@@ -32,9 +32,6 @@ export const disaster: Scenario = {
 function closeBehind(behindMs: () => number): Expectation {
   return {
     text: `The backup contains everything except the last ${BEHIND_MS_MAX / 1000} s.`,
-    judge: () =>
-      behindMs() <= BEHIND_MS_MAX
-        ? undefined
-        : `The backup was missing the last ${lasting(behindMs())}.`,
+    judge: () => (behindMs() <= BEHIND_MS_MAX ? undefined : `The backup was missing the last ${lasting(behindMs())}.`),
   }
 }

@@ -13,8 +13,7 @@ export const grow: Scenario = {
   async run(stage) {
     const { operator } = stage
     const { nodes, replicas } = operator.options
-    if (stage.ids.length > 1)
-      await stage.phase('back to one node', goesOn, () => shrinkToOne(stage))
+    if (stage.ids.length > 1) await stage.phase('back to one node', goesOn, () => shrinkToOne(stage))
     await stage.phase('one node', everythingAcknowledged, () => stage.rest(1_000))
     // A partition that still has one replica waits for the killed node.
     await stage.phase(`growing to ${nodes} nodes`, everythingAcknowledged, async () => {

@@ -8,9 +8,7 @@ export const leaderKill: Scenario = {
   what: 'Kills the node that leads the most partitions while records are produced, then restarts it.',
   roundMs: 7_000,
   async run(stage) {
-    await stage.phase('all nodes up', everythingAcknowledged, () =>
-      stage.rest(stage.chance.between(1_000, 2_000)),
-    )
+    await stage.phase('all nodes up', everythingAcknowledged, () => stage.rest(stage.chance.between(1_000, 2_000)))
     const leader = stage.busiest()
     await stage.phase('leader killed', goesOn, async () => {
       await stage.break('kill', leader)

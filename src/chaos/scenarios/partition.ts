@@ -3,11 +3,7 @@
 import { everythingAcknowledged, goesOn } from '../expectations.ts'
 import type { Scenario } from '../scenario.ts'
 
-const cuts = {
-  'cut-off': 'leader isolated',
-  mute: 'outbound blocked',
-  deafen: 'inbound blocked',
-} as const
+const cuts = { 'cut-off': 'leader isolated', mute: 'outbound blocked', deafen: 'inbound blocked' } as const
 
 export const networkSplit: Scenario = {
   name: 'partition',

@@ -4,14 +4,7 @@ import type { Fault, FaultKind, Findings } from '../report-data.ts'
 import { sampleFindings } from './sample-findings.ts'
 
 const durationMs = 1_200_000
-const kinds: readonly FaultKind[] = [
-  'kill',
-  'pause',
-  'partition',
-  'stop',
-  'disk-full',
-  'corruption',
-]
+const kinds: readonly FaultKind[] = ['kill', 'pause', 'partition', 'stop', 'disk-full', 'corruption']
 
 export function longFindings(changes: Partial<Findings> = {}): Findings {
   const faults = Array.from({ length: 240 }, (_, i): Fault => {
@@ -45,12 +38,7 @@ export function longFindings(changes: Partial<Findings> = {}): Findings {
         partitions: (i * 7 + node) % 6,
       })),
     ),
-    nodesDown: faults.map(({ node, fromMs, toMs }) => ({
-      node: node ?? 0,
-      fromMs,
-      toMs,
-      how: 'killed' as const,
-    })),
+    nodesDown: faults.map(({ node, fromMs, toMs }) => ({ node: node ?? 0, fromMs, toMs, how: 'killed' as const })),
     ...changes,
   })
 }

@@ -25,12 +25,7 @@ export function sampleFindings(changes: Partial<Findings> = {}): Findings {
     givenCluster: null,
     startedMs: Date.UTC(2026, 11, 18, 3, 20, 11),
     durationMs: rounds * roundMs + 2_000,
-    machine: {
-      cores: 2,
-      memoryBytes: 8 * 2 ** 30,
-      platform: 'linux x64, Node.js 24.21.0',
-      load: 0.4,
-    },
+    machine: { cores: 2, memoryBytes: 8 * 2 ** 30, platform: 'linux x64, Node.js 24.21.0', load: 0.4 },
     end: { how: 'complete' },
     totals: {
       attempted: 18_018,

@@ -58,8 +58,7 @@ test('what is no rule is told, with what to give', async () => {
     'add --allow read --topic t': /--user/,
     'add --user a --token --allow read --topic t': /--user or --token/,
     'add --user a --topic t': /--allow or --deny/,
-    'add --user a --allow reed --topic t':
-      /unknown operation "reed"; valid operations are all, read/,
+    'add --user a --allow reed --topic t': /unknown operation "reed"; valid operations are all, read/,
     'add --user a --allow read --topic t --group g': /give only one/,
     'add --user a --allow read --cluster --prefix': /--prefix needs/,
     'add --user a --deny read --topic t --host 10.0.0.0/8': /would match no client/,

@@ -62,10 +62,7 @@ function withRule(command: Command): Command {
   return withAccess(command)
     .option('-u, --user <name>', "the principal's user name; '*' matches every user")
     .option('--token', 'the principal is any caller with the bearer token of the HTTP API')
-    .option(
-      '--allow <operations>',
-      'operations to allow, comma-separated, such as read,write, or all',
-    )
+    .option('--allow <operations>', 'operations to allow, comma-separated, such as read,write, or all')
     .option('--deny <operations>', 'operations to deny; deny overrides allow')
     .option('-t, --topic <name>', "a topic; '*' matches every topic")
     .option('-g, --group <name>', "a consumer group; '*' matches every group")
@@ -85,8 +82,7 @@ function add(world: () => DataWorld): Command {
     .option('--consumer', 'allow read on --topic and --group')
     .addHelpText('after', `\nOperations: ${Object.keys(RULE_OPERATIONS).join(', ')}`)
     .action(async (given: GivenRule) => {
-      const grants =
-        given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
+      const grants = given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
       const principal = whomOf(given)
       if (principal === null) throw usage('give the principal: --user or --token')
       const about = { principal, host: given.host ?? WILDCARD }
@@ -119,9 +115,7 @@ function roleGrants(given: GivenRule): Grant[] {
   if (consumer && group === undefined) throw usage('--consumer needs --group')
   if (!producer && transactionalId !== undefined) throw usage('--transactional-id needs --producer')
   if (!consumer && group !== undefined && transactionalId === undefined) {
-    throw usage(
-      'a producer uses a --group only in transactions; add --transactional-id or --consumer',
-    )
+    throw usage('a producer uses a --group only in transactions; add --transactional-id or --consumer')
   }
   const { read, write } = AclOperation
   const operations = new Map<number, readonly number[]>([
@@ -152,9 +146,7 @@ function list(world: () => DataWorld): Command {
         const [first, ...filters] = filtersOf(given)
         const found: AccessRule[] = []
         for (const filter of [first ?? EVERY_RULE, ...filters]) {
-          found.push(
-            ...(await findAccessRules(cluster, isExact ? filter : { ...filter, patternType })),
-          )
+          found.push(...(await findAccessRules(cluster, isExact ? filter : { ...filter, patternType })))
         }
         return found.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
       })
@@ -208,12 +200,7 @@ function whomOf({ user, token }: GivenRule): string | null {
 
 /** One for each operation that is given, or for all. */
 function filtersOf(given: GivenRule): AccessRuleFilter[] {
-  const filter = {
-    ...EVERY_RULE,
-    ...patternOf(given),
-    principal: whomOf(given),
-    host: given.host ?? null,
-  }
+  const filter = { ...EVERY_RULE, ...patternOf(given), principal: whomOf(given), host: given.host ?? null }
   const permissions = permissionsOf(given)
   return permissions.length === 0 ? [filter] : permissions.map((one) => ({ ...filter, ...one }))
 }

@@ -26,9 +26,7 @@ export function deleteCopy(world: () => BackupWorld): Command {
         const folders = await listBases(store, name)
         const folder = folders.find((one) => idOfBase(one) === copy)
         if (folder === undefined) {
-          throw new Failure(
-            `backup ${name} has no copy ${copy} (see ${suggestedBackupList(given)})`,
-          )
+          throw new Failure(`backup ${name} has no copy ${copy} (see ${suggestedBackupList(given)})`)
         }
         if (given.yes !== true) {
           const which = folder === folders.at(-1) ? ', its newest' : ''

@@ -14,9 +14,7 @@ interface Given extends GivenStore {
 
 export function list(world: () => BackupWorld): Command {
   return withStore(new Command('list'))
-    .description(
-      'Lists the copies of all backups in a store, with the time range that each can restore.',
-    )
+    .description('Lists the copies of all backups in a store, with the time range that each can restore.')
     .option('--json', 'print one JSON object per line')
     .action(async (_: unknown, own: Command) => {
       // `backup` has some of the same options, and takes them wherever they stand.
@@ -37,12 +35,5 @@ const HEAD = ['name', 'from', 'to', 'size', 'cluster', 'copy']
 function rowOf(facts: BaseFacts): readonly string[] {
   const { name, fromMs, toMs, bytes, clusterId, copy, isDamaged } = facts
   const from = isDamaged ? 'damaged' : fromMs === null ? 'not complete' : secondsText(fromMs)
-  return [
-    name,
-    from,
-    toMs === null ? '' : secondsText(toMs),
-    bytesText(bytes),
-    clusterId ?? '',
-    copy,
-  ]
+  return [name, from, toMs === null ? '' : secondsText(toMs), bytesText(bytes), clusterId ?? '', copy]
 }

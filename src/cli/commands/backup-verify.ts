@@ -38,9 +38,7 @@ export function verify(world: () => BackupWorld): Command {
           )
           const { length } = verified.problems
           if (verified.isWrongKey && length === 1) {
-            throw new Failure(
-              `copy ${copy} is intact, but --key-file is not the key that it was made with`,
-            )
+            throw new Failure(`copy ${copy} is intact, but --key-file is not the key that it was made with`)
           }
           if (length > 0) throw new DamagedCopy(`copy ${copy} has ${plural(length, 'problem')}`)
         }),
@@ -60,9 +58,7 @@ function textOf(verified: Verified, { upToMs, clusterId, copy, hasSecrets }: Ope
     `passwords  ${passwordsText(verified, hasSecrets)}`,
     ...(missed === 0
       ? []
-      : [
-          `missing    ${plural(missed, 'record')} that the cluster deleted before they were backed up`,
-        ]),
+      : [`missing    ${plural(missed, 'record')} that the cluster deleted before they were backed up`]),
     ...(verified.openTransactions === 0
       ? []
       : [`open       ${plural(verified.openTransactions, 'transaction')}, which a restore aborts`]),

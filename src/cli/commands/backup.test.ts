@@ -23,10 +23,7 @@ before(async () => {
   const keyFile = join(directory.path, 'key')
   writeFileSync(tokenFile, `${TOKEN}\n`, { mode: 0o600 })
   writeFileSync(keyFile, 'the key of the backup\n', { mode: 0o600 })
-  node = await Chronik.start({
-    http: { host: '127.0.0.1', port: 0 },
-    httpToken: TOKEN,
-  })
+  node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 }, httpToken: TOKEN })
   const environment = {
     CHRONIK_BOOTSTRAP: node.bootstrap,
     CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
@@ -55,19 +52,13 @@ test('a cluster is copied, listed and verified, its passwords under a key', asyn
   assert.equal((await run(`user add alice --password-file ${directory.path}/password`)).code, 0)
 
   const copied = await run('backup --store STORE --once --key-file KEY')
-  assert.deepEqual(
-    [copied.code, /^everything up to .* is in the backup$/.test(copied.said)],
-    [0, true],
-  )
+  assert.deepEqual([copied.code, /^everything up to .* is in the backup$/.test(copied.said)], [0, true])
   const listed = JSON.parse((await run('backup list --store STORE --json')).out) as BaseFacts
   assert.equal(listed.name, 'cluster')
   assert.ok(listed.fromMs !== null && listed.toMs !== null && listed.upToMs !== null)
   const whole = await run('backup verify --store STORE --key-file KEY')
   assert.equal(whole.code, 0)
-  assert.match(
-    whole.out,
-    /\nrecords +\d+ bytes in 1 partition, \d+ objects?\n(.*\n)*passwords +of 1 user\n/,
-  )
+  assert.match(whole.out, /\nrecords +\d+ bytes in 1 partition, \d+ objects?\n(.*\n)*passwords +of 1 user\n/)
   assert.match((await run('backup verify --store STORE')).out, /passwords +encrypted; --key-file/)
   const config = join(directory.path, 'node.toml')
   writeFileSync(config, 'chronik.object.store = "s3://bucket"\nchronik.s3.region = "here"\n')
@@ -85,9 +76,10 @@ test('a cluster is copied, listed and verified, its passwords under a key', asyn
 
 test('a damaged copy names the older one, and is deleted only with --yes', async () => {
   // Two copies of what the test before this one wrote.
-  const [source, folder] = ['cluster', 'two'].map((name) =>
-    join(directory.path, 'store/backups', name),
-  ) as [string, string]
+  const [source, folder] = ['cluster', 'two'].map((name) => join(directory.path, 'store/backups', name)) as [
+    string,
+    string,
+  ]
   const [older, newer] = ['01767225600000-000000000000', '01767225600001-000000000000'] as const
   for (const copy of [older, newer]) {
     cpSync(join(source, readdirSync(source)[0]!), join(folder, copy), { recursive: true })

@@ -12,13 +12,7 @@ import { Metrics } from '../../base/metrics/registry.ts'
 import { sleepBy } from '../../client/client-env.ts'
 import { type AdminAccess, AdminClient, NobodyAnswers, withHttp } from '../admin-client.ts'
 import { secondsText } from '../backup-copy.ts'
-import {
-  type BackupNamed,
-  type BackupWorld,
-  realBackupWorld,
-  sealerOf,
-  withName,
-} from '../backup-options.ts'
+import { type BackupNamed, type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup-options.ts'
 import { withOpenStore, withStore } from '../backup-store.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import { serveMetrics } from '../metrics-listener.ts'
@@ -55,11 +49,7 @@ export function command(world: () => BackupWorld = realBackupWorld): Command {
     .description('Backs up a cluster continuously to an object store or a directory.')
     .option('--once', 'exit once all data that existed when the command started is backed up')
     .option('--new-base', 'start a new full copy instead of continuing the newest one')
-    .option(
-      '--new-base-days <days>',
-      'start a new full copy when the newest one is this many days old',
-      '7',
-    )
+    .option('--new-base-days <days>', 'start a new full copy when the newest one is this many days old', '7')
     .option(
       '--keep <count>',
       'number of full copies to keep; an older copy is deleted once newer ones are verified to replace it (default: keep all)',
@@ -124,8 +114,7 @@ function metadataOf(world: BackupWorld, client: AdminClient): MetadataSource {
   const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, 'base64'))
   return {
     read: async (wanted) => {
-      const { clusterId, offset, metadata, secrets, deletedTopics } = await (wanted.after ===
-      undefined
+      const { clusterId, offset, metadata, secrets, deletedTopics } = await (wanted.after === undefined
         ? whileElecting(world, client, () => client.metadataCopy(wanted))
         : client.metadataCopy(wanted))
       if (metadata === null) return undefined
@@ -136,11 +125,7 @@ function metadataOf(world: BackupWorld, client: AdminClient): MetadataSource {
 }
 
 /** Repeats the request while a node responds but can't serve it. A wrong address fails at once. */
-async function whileElecting<T>(
-  { env }: BackupWorld,
-  client: AdminClient,
-  ask: () => Promise<T>,
-): Promise<T> {
+async function whileElecting<T>({ env }: BackupWorld, client: AdminClient, ask: () => Promise<T>): Promise<T> {
   const untilMs = env.clock.monotonicMs() + FIRST_READ_MS_MAX
   for (;;) {
     try {

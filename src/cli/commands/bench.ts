@@ -45,9 +45,7 @@ const READ_MS_MAX = 30_000
 
 export function command(world: () => DataWorld = realDataWorld): Command {
   return withAccess(new Command('bench'))
-    .description(
-      'Measures the produce throughput and latency of a running cluster, then consumes all records.',
-    )
+    .description('Measures the produce throughput and latency of a running cluster, then consumes all records.')
     .option('--seconds <seconds>', 'how long to write', '10')
     .option('--partitions <count>', 'number of partitions of the topic', '6')
     .option('--record-bytes <bytes>', 'size of a record', '1000')
@@ -76,8 +74,7 @@ async function bench(world: DataWorld, cluster: Cluster, plan: Plan): Promise<vo
   try {
     const written = await write(world, cluster, plan)
     const { count } = written.latencies
-    const ms = (share: number): string =>
-      `${((written.latencies.quantile(share) ?? 0) * 1000).toFixed(1)} ms`
+    const ms = (share: number): string => `${((written.latencies.quantile(share) ?? 0) * 1000).toFixed(1)} ms`
     await world.output.write(
       `written  ${plural(count, 'record')}, ${speed(count, recordBytes, written.tookMs)}\n` +
         `latency  p50 ${ms(0.5)}, p99 ${ms(0.99)}, p99.9 ${ms(0.999)}\n`,
@@ -138,9 +135,7 @@ async function readAll(
 ): Promise<number> {
   const { clock } = world.env
   const consumer = new Consumer(cluster)
-  consumer.assign(
-    Array.from({ length: partitions }, (_, partition) => ({ topic, partition, from: 'beginning' })),
-  )
+  consumer.assign(Array.from({ length: partitions }, (_, partition) => ({ topic, partition, from: 'beginning' })))
   const startMs = clock.monotonicMs()
   let read = 0
   let lastMs = startMs

@@ -43,29 +43,19 @@ export function command(): Command {
     .option('--repeat <count>', 'run the scenario this many times on the same cluster', '1')
     .option('--minutes <minutes>', 'duration of the mixed scenario (default: 1)')
     .option('--seed <number>', 'seed for all random choices (default: random)')
-    .option(
-      '--report <directory>',
-      'write report.json and report.html into a new subdirectory of this directory',
-    )
+    .option('--report <directory>', 'write report.json and report.html into a new subdirectory of this directory')
     .option('--json', 'print the report as JSON')
     .option('--keep', 'keep the files of the nodes, and print their location')
-    .option(
-      '--port <port>',
-      'the first of the 120 ports that the nodes use (default: a free range)',
-    )
+    .option('--port <port>', 'the first of the 120 ports that the nodes use (default: a free range)')
     .option('--bootstrap <host:port,...>', 'use this cluster instead of starting one')
     .addOption(bootstrapServer())
-    .option(
-      '--fault-command <command>',
-      'with --bootstrap: the command that injects and repairs faults',
-    )
+    .option('--fault-command <command>', 'with --bootstrap: the command that injects and repairs faults')
     .addHelpText('after', helpEnd)
     .allowExcessArguments()
     .action(async (name: string | undefined, given: ChaosArguments, self: Command) => {
       if (name === undefined && given.bootstrap === undefined) return self.help()
       const [, extra] = self.args
-      if (extra !== undefined)
-        throw usage(`unexpected argument "${extra}"; give one scenario at a time`)
+      if (extra !== undefined) throw usage(`unexpected argument "${extra}"; give one scenario at a time`)
       await perform(await optionsOf(name, given), given)
     })
 }

@@ -42,12 +42,7 @@ export function acceptLoss(world: () => AdminWorld): Command {
 }
 
 /** `overview`: the command that shows all losses. */
-function wantedOf(
-  found: Losses,
-  topic: string | undefined,
-  partition: number | undefined,
-  overview: string,
-): Losses {
+function wantedOf(found: Losses, topic: string | undefined, partition: number | undefined, overview: string): Losses {
   // What else is missing shows once the new disks have their places.
   if (topic === undefined && found.newDisks.length > 0) {
     return { ...found, partitions: found.partitions.filter(({ why }) => why === null) }
@@ -74,15 +69,12 @@ async function accept(
 ): Promise<void> {
   const lost = partitions.filter(({ why }) => why === null).map(bare)
   const done = await client.acceptLoss({ newDisks, partitions: lost })
-  const left = partitions.flatMap((one) =>
-    one.why === null ? [] : [{ ...bare(one), why: one.why }],
-  )
+  const left = partitions.flatMap((one) => (one.why === null ? [] : [{ ...bare(one), why: one.why }]))
   const refused = [...done.refused, ...left]
   if (json) await output.write(`${JSON.stringify({ ...done, refused })}\n`)
   else {
     for (const node of done.newDisks) say(`the new disk of node ${node} replaces the lost one`)
-    if (done.partitions.length > 0)
-      say(`back online with the remaining data: ${namesOf(done.partitions)}`)
+    if (done.partitions.length > 0) say(`back online with the remaining data: ${namesOf(done.partitions)}`)
     for (const warning of lossWarnings(done.partitions)) say(warning)
     if (done.newDisks.length + done.partitions.length > 0)
       say(`this recovery may reveal further data loss; check again with ${overview}`)

@@ -5,13 +5,7 @@ import type { BalanceReport } from '../../admin/scaling/scaling-admin.ts'
 import { usage } from '../../base/failure.ts'
 import { AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
 import { balanceText } from '../scaling/moves-text.ts'
-import {
-  ALL_HELP,
-  limitOf,
-  Moving,
-  type MovingGiven,
-  withMovingOptions,
-} from '../scaling/moving.ts'
+import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
 import { suggested } from '../suggestion.ts'
 
 const helpEnd = `

@@ -7,13 +7,7 @@ import { wholeNumber } from '../../base/given-values.ts'
 import { AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
 import { plural } from '../amounts.ts'
 import { progressText, reassignmentsText, throttleText } from '../scaling/moves-text.ts'
-import {
-  ALL_HELP,
-  limitOf,
-  Moving,
-  type MovingGiven,
-  withMovingOptions,
-} from '../scaling/moving.ts'
+import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
 import { suggested } from '../suggestion.ts'
 
 export function reassign(world: () => AdminWorld): Command {
@@ -85,9 +79,7 @@ export function reassignments(world: () => AdminWorld): Command {
       const moving = new Moving(here, client, given)
       await moving.applyThrottle()
       const done =
-        given.cancel === true
-          ? await client.change<{ cancelled: number }>('cancel-reassignments', filter)
-          : undefined
+        given.cancel === true ? await client.change<{ cancelled: number }>('cancel-reassignments', filter) : undefined
       if (given.wait === true) await moving.waitForMoves(filter)
       if (done === undefined) await list(here, client, filter, given)
       else if (given.json === true) await here.output.write(`${JSON.stringify(done)}\n`)
@@ -109,6 +101,5 @@ async function list(
   const total = topic === undefined ? progress.partitions : moves.length
   if (total === 0) say(`no ${topic === undefined ? '' : 'such '}partition is moving`)
   else await output.write(`${reassignmentsText(moves, total)}\n${progressText(progress)}\n`)
-  if (progress.throttle !== null && given.throttle === undefined)
-    say(throttleText(progress.throttle))
+  if (progress.throttle !== null && given.throttle === undefined) say(throttleText(progress.throttle))
 }

@@ -10,13 +10,7 @@ import { AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '..
 import { plural } from '../amounts.ts'
 import { confirm } from '../confirm.ts'
 import { progressText, removalText } from '../scaling/moves-text.ts'
-import {
-  ALL_HELP,
-  limitOf,
-  Moving,
-  type MovingGiven,
-  withMovingOptions,
-} from '../scaling/moving.ts'
+import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
 import { suggested } from '../suggestion.ts'
 
 interface RemoveGiven extends MovingGiven {
@@ -52,14 +46,9 @@ export function remove(world: () => AdminWorld): Command {
       const client = await AdminClient.open(here, given)
       const moving = new Moving(here, client, given)
       const isText = given.json !== true
-      const print = (value: unknown): Promise<void> =>
-        here.output.write(`${JSON.stringify(value)}\n`)
+      const print = (value: unknown): Promise<void> => here.output.write(`${JSON.stringify(value)}\n`)
       if (given.undo === true && given.dryRun !== true) {
-        const done = await client.change<RemovalState>('remove', {
-          node,
-          machine: given.machine,
-          undo: true,
-        })
+        const done = await client.change<RemovalState>('remove', { node, machine: given.machine, undo: true })
         if (!isText) return print({ node, ...done })
         return here.say(
           `${subject} stays in the cluster; replicas that have moved stay where they are, and moves away from a node that is down continue`,
@@ -79,8 +68,7 @@ export function remove(world: () => AdminWorld): Command {
       if (found.state === 'member' && found.obstacles.length > 0) {
         throw new Failure(found.obstacles.join('\n'))
       }
-      if (isText && found.state === 'member')
-        await here.output.write(removalText(found, given.machine === true))
+      if (isText && found.state === 'member') await here.output.write(removalText(found, given.machine === true))
       if (given.dryRun === true) {
         if (!isText) await print(found)
         if (found.state !== 'removed') moving.checkAuthorized(found)
@@ -94,17 +82,13 @@ export function remove(world: () => AdminWorld): Command {
       }
       // The node that responds may be the one that leaves.
       const status = found.state === 'removed' ? undefined : await client.status()
-      const state =
-        status === undefined
-          ? 'removed'
-          : await carryOut({ here, client, moving, given, status }, found)
+      const state = status === undefined ? 'removed' : await carryOut({ here, client, moving, given, status }, found)
       if (isText) here.say(stateText(subject, state, status && remainingMachine(status, node)))
       else await print({ node, state, bytes: found.bytes, moves: found.moves })
     })
 }
 
-const subjectOf = (node: number, { machine }: RemoveGiven): string =>
-  `${machine === true ? 'machine' : 'node'} ${node}`
+const subjectOf = (node: number, { machine }: RemoveGiven): string => `${machine === true ? 'machine' : 'node'} ${node}`
 
 /** The machine of a further shard, which keeps serving without it. */
 function remainingMachine({ nodes }: ClusterStatus, node: number): string | undefined {
@@ -141,36 +125,21 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
   await moving.applyThrottle()
   const { state } = await client.change<RemovalState>('remove', { node, machine: given.machine })
   if (state === 'removed' || given.wait !== true) return state
-  const undo = suggested(
-    here,
-    given,
-    `cluster remove --undo${given.machine === true ? ' --machine' : ''}`,
-    `${node}`,
-  )
-  here.say(
-    `removing ${subject}; the removal continues if you interrupt this command, and ${undo} cancels it`,
-  )
+  const undo = suggested(here, given, `cluster remove --undo${given.machine === true ? ' --machine' : ''}`, `${node}`)
+  here.say(`removing ${subject}; the removal continues if you interrupt this command, and ${undo} cancels it`)
   let pollsAsMember = 0
   const check = async (): Promise<string | undefined> => {
     const now = await client.query<RemovalReport>(
       'removal',
-      {
-        node,
-        machine: given.machine?.toString(),
-        waitMs: REQUEST_WAIT_MS,
-        limit: 0,
-      },
+      { node, machine: given.machine?.toString(), waitMs: REQUEST_WAIT_MS, limit: 0 },
       { once: true },
     )
     if (now.clusterId !== clusterId) {
-      throw new Failure(
-        `a node of another cluster responded; check ${subject} with another --http address`,
-      )
+      throw new Failure(`a node of another cluster responded; check ${subject} with another --http address`)
     }
     if (now.state === 'removed') return undefined
     pollsAsMember = now.state === 'member' ? pollsAsMember + 1 : 0
-    if (pollsAsMember >= CANCELLED_AFTER_POLLS)
-      throw new Failure(`the removal of ${subject} was cancelled`)
+    if (pollsAsMember >= CANCELLED_AFTER_POLLS) throw new Failure(`the removal of ${subject} was cancelled`)
     if (now.state === 'member') throw new NobodyAnswers(`${subject} is not marked as leaving`)
     return leftText(subject, now)
   }
@@ -178,12 +147,7 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
   return 'removed'
 }
 
-function leftText(
-  subject: string,
-  { replicas, metadataVoter, obstacles, progress }: RemovalReport,
-): string {
+function leftText(subject: string, { replicas, metadataVoter, obstacles, progress }: RemovalReport): string {
   const held = `${subject} holds ${plural(replicas, 'replica')}${metadataVoter ? ' and votes on the metadata' : ''}`
-  return [held, ...(progress.partitions > 0 ? [progressText(progress)] : []), ...obstacles].join(
-    '; ',
-  )
+  return [held, ...(progress.partitions > 0 ? [progressText(progress)] : []), ...obstacles].join('; ')
 }

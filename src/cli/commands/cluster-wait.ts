@@ -2,13 +2,7 @@
 
 import { Command } from 'commander'
 import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
-import {
-  type AdminAccess,
-  AdminClient,
-  type AdminWorld,
-  NobodyAnswers,
-  withAdminAccess,
-} from '../admin-client.ts'
+import { type AdminAccess, AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../admin-client.ts'
 import { plural } from '../amounts.ts'
 import { positive } from '../../base/given-values.ts'
 import { namesOf } from '../draining.ts'
@@ -59,9 +53,7 @@ async function waitUntilWhole(
     if (typeof seen !== 'string' && missing === '') return seen
     if (env.clock.monotonicMs() >= untilMs) {
       const offline = typeof seen === 'string' ? 0 : seen.partitions.offline
-      throw new Failure(
-        offline === 0 ? missing : `${missing}. ${await aboutLeaderless(client, acceptLossCommand)}`,
-      )
+      throw new Failure(offline === 0 ? missing : `${missing}. ${await aboutLeaderless(client, acceptLossCommand)}`)
     }
     await new Promise<void>((resolve) => void env.timers.after(POLL_MS, resolve))
   }
@@ -80,8 +72,7 @@ async function lookAt(client: AdminClient): Promise<ClusterStatus | string> {
 /** Which partitions, and whether waiting longer can help. */
 async function aboutLeaderless(client: AdminClient, acceptLossCommand: string): Promise<string> {
   const leaderless: PartitionRow[] = []
-  for await (const row of client.partitions(undefined))
-    if (row.leader === null) leaderless.push(row)
+  for await (const row of client.partitions(undefined)) if (row.leader === null) leaderless.push(row)
   const stuck = (await client.everyStatus()).filter(({ suspects }) => (suspects?.stuck ?? 0) > 0)
   const named = `Without a leader: ${namesOf(leaderless)}`
   if (stuck.length === 0) return named

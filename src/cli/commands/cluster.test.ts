@@ -100,12 +100,7 @@ async function run(line: string, environment: Record<string, string> = {}): Prom
   const said: string[] = []
   const world: AdminWorld = {
     environment,
-    env: {
-      clock: new NodeClock(),
-      timers: new NodeTimers(),
-      random: new NodeRandom(),
-      network: new NodeNetwork(),
-    },
+    env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     output: {
       isClosed: false,
       write: (text) => {
@@ -118,19 +113,13 @@ async function run(line: string, environment: Record<string, string> = {}): Prom
     readFile: () => assert.fail('no file was named'),
     workingDirectory: '/here',
     readSecret: (path) =>
-      Promise.resolve({
-        text: `${path} is the token\n`.replaceAll(' ', '-'),
-        worldReadable: false,
-      }),
+      Promise.resolve({ text: `${path} is the token\n`.replaceAll(' ', '-'), worldReadable: false }),
   }
   const write = process.stderr.write.bind(process.stderr)
   process.stderr.write = ((text: string) => said.push(text) > 0) as typeof process.stderr.write
   try {
     const load = () => Promise.resolve({ command: () => command(() => world) })
-    const code = await runProgram(
-      ['cluster', ...line.split(' ')],
-      [{ name: 'cluster', summary: '', load }],
-    )
+    const code = await runProgram(['cluster', ...line.split(' ')], [{ name: 'cluster', summary: '', load }])
     return { code, out: written.join(''), said: said.join('\n') }
   } finally {
     process.stderr.write = write
@@ -308,22 +297,13 @@ describe('changes', () => {
     one.addTopic('a', {}, ...Array.from({ length: 7 }, () => ({ replicas: [1], isr: [1] })))
     const { code, said } = await run('drain 1')
     assert.equal(code, 0)
-    assert.match(
-      said,
-      /drained except for a-1, a-2, a-3, a-4, a-5 and 2 more: this node holds the only replica/,
-    )
+    assert.match(said, /drained except for a-1, a-2, a-3, a-4, a-5 and 2 more: this node holds the only replica/)
     const json = await run('drain 1 --json')
     assert.deepEqual(JSON.parse(json.out), { node: 1, draining: true, leaderships: 7 })
   })
 
   test('wrong arguments end with 2', async () => {
-    for (const line of [
-      'drain one',
-      'drain',
-      'transfer-leader a',
-      'transfer-leader a x',
-      'statsu',
-    ]) {
+    for (const line of ['drain one', 'drain', 'transfer-leader a', 'transfer-leader a x', 'statsu']) {
       assert.equal((await run(line)).code, 2, line)
     }
     assert.deepEqual(asked, [])
@@ -385,10 +365,7 @@ test('a token is read from its file and sent; without it, one is told where to g
 })
 
 describe('accept-loss', () => {
-  const held = (node: number, gone: boolean | null, logEnd: number | null) => ({
-    ...{ node, lost: gone },
-    logEnd,
-  })
+  const held = (node: number, gone: boolean | null, logEnd: number | null) => ({ ...{ node, lost: gone }, logEnd })
 
   beforeEach(() => {
     accepted.length = 0
@@ -451,10 +428,7 @@ Nothing has been changed. To continue with the remaining data, add --yes; the re
   test('new disks come first', async () => {
     lost = { ...lost, newDisks: [2, 3] }
     const { out } = await run('accept-loss')
-    assert.match(
-      out,
-      /^The new disks of these nodes cannot join.* data: 2, 3\.\n.* permanently.*\n\nThese/,
-    )
+    assert.match(out, /^The new disks of these nodes cannot join.* data: 2, 3\.\n.* permanently.*\n\nThese/)
     assert.doesNotMatch(out, /another reason/)
     const { code, said } = await run('accept-loss --yes')
     assert.equal(code, 0)

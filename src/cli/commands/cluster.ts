@@ -126,11 +126,7 @@ function drain(world: World): Command {
       const whole = await client.status()
       client.addFallbacks(whole)
       const target = drainTargetOf(whole, node)
-      const drained = {
-        target,
-        waitMs,
-        statusCommand: suggested(here, given, 'cluster status'),
-      }
+      const drained = { target, waitMs, statusCommand: suggested(here, given, 'cluster status') }
       const alone = undo || !given.wait ? [] : await waitUntilDrained(here, client, drained)
       const left = undo || !given.wait ? leaderships : alone.length
       if (given.json === true) {

@@ -23,17 +23,11 @@ Completes commands and options, and the names of topics and groups, which it fet
 const TIMEOUT_S = '1'
 
 /** `commands` are those that are completed. */
-export function command(
-  commands: readonly CommandEntry[],
-  world: () => DataWorld = realDataWorld,
-): Command {
+export function command(commands: readonly CommandEntry[], world: () => DataWorld = realDataWorld): Command {
   return new Command('completion')
     .description('Prints a shell completion script.')
     .addArgument(new Argument('<shell>').choices([...Object.keys(SCRIPTS), 'words']))
-    .argument(
-      '[words...]',
-      'the command line typed so far; only the completion scripts pass it, after "words"',
-    )
+    .argument('[words...]', 'the command line typed so far; only the completion scripts pass it, after "words"')
     .addHelpText('after', helpEnd)
     .action(async (shell: keyof typeof SCRIPTS | 'words', words: readonly string[]) => {
       const here = world()

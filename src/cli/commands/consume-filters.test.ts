@@ -10,17 +10,13 @@ let chronik: SimCommands
 before(async () => {
   cluster = await SimCluster.start({})
   chronik = new SimCommands(cluster)
-  for (const topic of ['orders', 'counts', 'copy', 'ids'])
-    await cluster.create(topic, { assignments: [[1]] })
+  for (const topic of ['orders', 'counts', 'copy', 'ids']) await cluster.create(topic, { assignments: [[1]] })
   const input = 'order-4711\t{"total":900}\norder-2\t{"total":5}\nnote\tplain\n'
   await chronik.out('produce orders -k \\t', { input })
 })
 
 test('text keys and comparisons select records, and the untested ones are counted', async () => {
-  assert.equal(
-    await chronik.out('consume orders -e -p 0 -p 0 --where-key .=order-4711'),
-    '{"total":900}\n',
-  )
+  assert.equal(await chronik.out('consume orders -e -p 0 -p 0 --where-key .=order-4711'), '{"total":900}\n')
   const { out, said } = await chronik.run('consume orders -e -k \\t --where total>890')
   assert.equal(out, 'order-4711\t{"total":900}\n')
   assert.match(said, /could not test 1 of 3 records: 1 whose value is not JSON/)
@@ -49,20 +45,13 @@ test('keys and values of the standard serializers are written, filtered, printed
   assert.equal(selected, '9007199254740993\t1.5\n')
   assert.match((await chronik.run('consume counts -e -K')).said, /try .*--key-format int64/)
 
-  await chronik.out('produce copy --json', {
-    input: await chronik.out(`consume counts -e --json ${formats}`),
-  })
+  await chronik.out('produce copy --json', { input: await chronik.out(`consume counts -e --json ${formats}`) })
   const hex = await chronik.out('consume copy -e -n 1 -K --key-format hex --value-format hex')
   assert.equal(hex, '0020000000000001\t3ff8000000000000\n')
 
   const unfit = await chronik.run('consume counts -e --key-format int32')
-  assert.deepEqual(
-    [unfit.code, /2 records did not have the given format/.test(unfit.said)],
-    [1, true],
-  )
-  const refused = await chronik.run('produce counts -k : --key-format int32', {
-    input: '2147483648:a\n',
-  })
+  assert.deepEqual([unfit.code, /2 records did not have the given format/.test(unfit.said)], [1, true])
+  const refused = await chronik.run('produce counts -k : --key-format int32', { input: '2147483648:a\n' })
   assert.match(refused.said, /line 1: the key "2147483648" is not a valid int32/)
   const text = await chronik.run('produce counts -k : --value-format double', { input: '7:1\n' })
   assert.match(text.said, /warning: sending keys as plain text.*--key-format int64/)
@@ -78,19 +67,12 @@ test('a key condition with a missing or wrong format says what to add, and which
   await chronik.out('produce ids -k : --key-format int32', { input: '6:c\n' })
   const wrong = await chronik.run('consume ids -e -q --key-format int32 --where-key .=5')
   assert.deepEqual([wrong.code, wrong.out], [1, 'a\nb\n'])
-  assert.match(
-    wrong.said,
-    /could not test 2 of 3 records: 2 whose key failed to decode \(these pass/,
-  )
+  assert.match(wrong.said, /could not test 2 of 3 records: 2 whose key failed to decode \(these pass/)
 })
 
 test('a JSON record that contradicts itself or the options is not taken silently', async () => {
-  const both = await chronik.run('produce orders --json', {
-    input: '{"key":"a","keyBase64":"Yg=="}',
-  })
+  const both = await chronik.run('produce orders --json', { input: '{"key":"a","keyBase64":"Yg=="}' })
   assert.match(both.said, /give either "key" or "keyBase64"/)
-  const moved = await chronik.run('produce orders --json -p 1', {
-    input: '{"value":"a","partition":0}',
-  })
+  const moved = await chronik.run('produce orders --json -p 1', { input: '{"value":"a","partition":0}' })
   assert.match(moved.said, /"partition": 0 overrides --partition/)
 })

@@ -107,17 +107,11 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option('-p, --partition <number>', 'read only this partition; may be repeated', collect)
     .option('-n, --max <count>', 'stop after this many records; also --max-messages')
     .addOption(alias('--max-messages <count>', 'max'))
-    .option(
-      '-e, --until-end',
-      'stop at the last stable offsets; with --share, once the queue is empty',
-    )
+    .option('-e, --until-end', 'stop at the last stable offsets; with --share, once the queue is empty')
     .option('-g, --group <name>', 'read as a member of this group, and commit what was printed')
     .option('--share <group>', 'work as a member of this share group, and accept what was printed')
     .option('--exec <command...>', 'with --share: run this program for each record')
-    .option(
-      '--uncommitted',
-      'also read open and aborted transactions; also --isolation-level read_uncommitted',
-    )
+    .option('--uncommitted', 'also read open and aborted transactions; also --isolation-level read_uncommitted')
     .addOption(
       new Option('--isolation-level <level>')
         .choices(['read_committed', 'read_uncommitted'])
@@ -172,14 +166,7 @@ async function run(here: DataWorld, plan: Plan, given: ConsumeOptions): Promise<
         const reset = `group reset-offsets ${named} --to-earliest --execute`
         return suggested(here, given, reset, share.groupId)
       }
-      return new ShareWorker({
-        world: here,
-        cluster,
-        plan,
-        share,
-        partitions,
-        startEarliest,
-      }).run()
+      return new ShareWorker({ world: here, cluster, plan, share, partitions, startEarliest }).run()
     }
     try {
       const ends = await endsOf(here, cluster, { plan, given }, partitions)
@@ -187,15 +174,8 @@ async function run(here: DataWorld, plan: Plan, given: ConsumeOptions): Promise<
     } catch (error) {
       if (!(error instanceof KafkaError) || error.error !== 'OFFSET_OUT_OF_RANGE') throw error
       const [topic = '', other] = topicsOf(partitions)
-      const describe = suggested(
-        here,
-        given,
-        'topic describe',
-        other === undefined ? topic : 'TOPIC',
-      )
-      throw new Failure(`${error.message} (${describe} shows the valid offsets)`, {
-        cause: error,
-      })
+      const describe = suggested(here, given, 'topic describe', other === undefined ? topic : 'TOPIC')
+      throw new Failure(`${error.message} (${describe} shows the valid offsets)`, { cause: error })
     }
   })
 }
@@ -244,15 +224,8 @@ async function consume(
     if (nowMs - stoppedAtMs >= REPEAT_MS) cluster.close()
   })
   try {
-    const count = await print(
-      world,
-      source,
-      plan,
-      endOf,
-      () => stoppedAtMs !== undefined || world.output.isClosed,
-    )
-    if (!plan.quiet && !world.output.isClosed)
-      world.say(`${plural(count, 'record')} from ${namesOf(partitions)}`)
+    const count = await print(world, source, plan, endOf, () => stoppedAtMs !== undefined || world.output.isClosed)
+    if (!plan.quiet && !world.output.isClosed) world.say(`${plural(count, 'record')} from ${namesOf(partitions)}`)
   } finally {
     off()
     await source.close()
@@ -325,9 +298,7 @@ function atEnd(source: Source, endOf: ReadonlyMap<string, number>): boolean {
 
 /** The partitions that are not at their end. */
 function leftOf(source: Source, endOf: ReadonlyMap<string, number>) {
-  return source
-    .assigned()
-    ?.filter((partition) => (partition.position ?? -1) < (endOf.get(keyOf(partition)) ?? 0))
+  return source.assigned()?.filter((partition) => (partition.position ?? -1) < (endOf.get(keyOf(partition)) ?? 0))
 }
 
 /** With --until-end there is something to come: where it does not, the topic is gone, or nobody leads it. */
@@ -360,11 +331,7 @@ class Patience {
   }
 }
 
-async function alone(
-  cluster: Cluster,
-  plan: Plan,
-  partitions: readonly TopicPartition[],
-): Promise<Source> {
+async function alone(cluster: Cluster, plan: Plan, partitions: readonly TopicPartition[]): Promise<Source> {
   const consumer = new Consumer(cluster, { isolation: plan.isolation })
   consumer.assign(await startsOf(cluster, partitions, plan.from, plan.isolation))
   return {
@@ -411,9 +378,7 @@ function inGroup(
       return records
     },
     assigned: () =>
-      consumer.isStable
-        ? consumer.assignment.map((p) => ({ ...p, position: consumer.position(p) }))
-        : undefined,
+      consumer.isStable ? consumer.assignment.map((p) => ({ ...p, position: consumer.position(p) })) : undefined,
     printed: async (next) => {
       for (const [key, position] of next) printed.set(key, position)
       if (clock.monotonicMs() < nextCommitMs) return

@@ -24,13 +24,8 @@ const sorted = (text: string): string[] => text.trim().split('\n').toSorted()
 test('what produce sends, consume prints: values, keys, JSON, from anywhere', async () => {
   const created = await run('topic create orders --partitions 2')
   assert.deepEqual([created.code, created.said], [0, 'created orders with 2 partitions'])
-  const sent = await run('produce orders -k : -H source=test', {
-    input: ['a:1\nb:', '2\nc:3\nd:last line'],
-  })
-  assert.deepEqual(
-    [sent.code, sent.out, sent.said],
-    [0, '', '4 records, 16 bytes written to orders'],
-  )
+  const sent = await run('produce orders -k : -H source=test', { input: ['a:1\nb:', '2\nc:3\nd:last line'] })
+  assert.deepEqual([sent.code, sent.out, sent.said], [0, '', '4 records, 16 bytes written to orders'])
   const values = await run('consume orders --until-end')
   assert.deepEqual([values.code, sorted(values.out)], [0, ['1', '2', '3', 'last line']])
   assert.equal(values.said, '4 records from orders')
@@ -79,10 +74,7 @@ test('consume stops at a count, on Ctrl-C, and when its reader goes away', async
   await run('produce many', { input: ['1\n2\n3\n4\n5\n'] })
   assert.equal((await run('consume many --max 2')).out, '1\n2\n')
   const stopped = await run('consume many', { stopAfterWrites: 1 })
-  assert.deepEqual(
-    [stopped.code, stopped.out, stopped.said],
-    [0, '1\n2\n3\n4\n5\n', '5 records from many'],
-  )
+  assert.deepEqual([stopped.code, stopped.out, stopped.said], [0, '1\n2\n3\n4\n5\n', '5 records from many'])
   const piped = await run('consume many', { writesMax: 1 })
   assert.deepEqual([piped.code, piped.out, piped.said], [0, '1\n2\n3\n4\n5\n', ''])
 })
@@ -153,56 +145,32 @@ test('a group is set back and forward, and only when told to', async () => {
   }
   assert.equal((await run('consume ledger --group auditors -n 4')).out, '1\n2\n3\n4\n')
   const all = await reset('--all-topics --to-earliest --json')
-  assert.match(
-    all.out,
-    /"executed":false,"offsets":\[\{"topic":"ledger","partition":0,"from":4,"to":0/,
-  )
+  assert.match(all.out, /"executed":false,"offsets":\[\{"topic":"ledger","partition":0,"from":4,"to":0/)
   // Who has committed nothing yet may be told where to begin.
-  assert.equal(
-    (await run('group reset-offsets fresh --topic ledger --to-latest --execute')).code,
-    0,
-  )
-  assert.match(
-    (await run('group describe fresh')).out,
-    /\nledger +0 +4 +4 +0\nledger +1 +0 +0 +0\n/,
-  )
+  assert.equal((await run('group reset-offsets fresh --topic ledger --to-latest --execute')).code, 0)
+  assert.match((await run('group describe fresh')).out, /\nledger +0 +4 +4 +0\nledger +1 +0 +0 +0\n/)
 })
 
 test('a group with members is neither set nor deleted, and shows what it has not committed for', async () => {
   await run('topic create busy -p 2')
   await run('produce busy -p 0', { input: ['1\n'] })
-  const env = {
-    clock: new NodeClock(),
-    timers: new NodeTimers(),
-    random: new NodeRandom(),
-    network: new NodeNetwork(),
-  }
+  const env = { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() }
   const [host = '', port] = node.bootstrap.split(':')
   const cluster = new Cluster(env, { bootstrap: [{ host, port: Number(port) }] })
-  const consumer = new GroupConsumer(cluster, {
-    groupId: 'workers',
-    topics: ['busy'],
-    autoCommitMs: undefined,
-  })
+  const consumer = new GroupConsumer(cluster, { groupId: 'workers', topics: ['busy'], autoCommitMs: undefined })
   while (consumer.assignment.length < 2) await consumer.poll(100)
   const described = await run('group describe workers')
   assert.match(described.out, /\nbusy +0 +- +1 +- +\S+ +127\.0\.0\.1\nbusy +1 +- +0 +- /)
   const reset = await run('group reset-offsets workers --topic busy --to-earliest --execute')
   assert.equal(reset.code, 1)
-  assert.match(
-    reset.said,
-    /workers has 1 member, at 127\.0\.0\.1; stop its consumers before you reset its/,
-  )
+  assert.match(reset.said, /workers has 1 member, at 127\.0\.0\.1; stop its consumers before you reset its/)
   const kept = await run('group delete workers --yes')
   assert.equal(kept.code, 1)
   assert.match(kept.said, /stop its consumers before you delete it/)
   await consumer.close()
   cluster.close()
   assert.match((await run('group delete workers')).said, /chronik group delete workers .*--yes/)
-  assert.equal(
-    (await run('group delete workers', { answer: false })).said.trim(),
-    'chronik: nothing was deleted',
-  )
+  assert.equal((await run('group delete workers', { answer: false })).said.trim(), 'chronik: nothing was deleted')
   assert.equal((await run('group delete workers', { answer: true })).said, 'deleted workers')
   assert.doesNotMatch((await run('group list')).out, /workers/)
 })
@@ -223,17 +191,9 @@ test('failures say what to do, with the right exit code', async () => {
     ['group reset-offsets g --to-latest', 2, /--topic NAME or --all-topics/],
     ['group reset-offsets g --topic there', 2, /give exactly one of --to-earliest/],
     ['group reset-offsets g --topic there --to-latest --to-earliest', 2, /give exactly one/],
-    [
-      'group reset-offsets g --topic there --to-datetime soon',
-      2,
-      /--to-datetime: soon is not a date/,
-    ],
+    ['group reset-offsets g --topic there --to-datetime soon', 2, /--to-datetime: soon is not a date/],
     ['group reset-offsets g --topic there --shift-by x', 2, /--shift-by: x is not a whole number/],
-    [
-      'group reset-offsets g --topic there --shift-by 1 --execute',
-      1,
-      /committed offset, and there-0 has none/,
-    ],
+    ['group reset-offsets g --topic there --shift-by 1 --execute', 1, /committed offset, and there-0 has none/],
     ['group reset-offsets g --topic there:7 --to-latest', 1, /there has no partition 7/],
     ['group reset-offsets g --topic missing --to-latest', 1, /UNKNOWN_TOPIC_OR_PARTITION/],
     ['group reset-offsets g --all-topics --to-latest', 1, /no committed offsets.*--topic/],
@@ -251,11 +211,7 @@ test('failures say what to do, with the right exit code', async () => {
     ['produce there --acks 2', 2, /Allowed choices are all, 1, 0/],
     ['produce there --json -k :', 2, /omit --key-separator/],
     ['topic list -b nonsense', 2, /--bootstrap: nonsense has no port/],
-    [
-      'topic list -b 127.0.0.1:1',
-      1,
-      /nothing listens at 127\.0\.0\.1:1; start a node with "chronik start"/,
-    ],
+    ['topic list -b 127.0.0.1:1', 1, /nothing listens at 127\.0\.0\.1:1; start a node with "chronik start"/],
     ['produce there -b 127.0.0.1:1', 1, /nothing listens/],
   ]
   for (const [args, code, message] of cases) {
@@ -266,16 +222,9 @@ test('failures say what to do, with the right exit code', async () => {
   const unkeyed = await run('produce there -k :', { input: ['a:1\nno key\n'] })
   assert.deepEqual([unkeyed.code, /line 2 has no key separator/.test(unkeyed.said)], [1, true])
   const beyond = await run('produce there --partition 3', { input: ['x\ny\n'] })
-  assert.deepEqual(
-    [beyond.code, /0 records written, 2 not written/.test(beyond.said)],
-    [1, true],
-    beyond.said,
-  )
+  assert.deepEqual([beyond.code, /0 records written, 2 not written/.test(beyond.said)], [1, true], beyond.said)
   const nowhere = await run('topic list', { environment: { CHRONIK_BOOTSTRAP: 'host' } })
-  assert.deepEqual(
-    [nowhere.code, /CHRONIK_BOOTSTRAP: host has no port/.test(nowhere.said)],
-    [2, true],
-  )
+  assert.deepEqual([nowhere.code, /CHRONIK_BOOTSTRAP: host has no port/.test(nowhere.said)], [2, true])
 })
 
 test('a suggested command addresses the same cluster and target, and does the same when pasted', async () => {
@@ -284,25 +233,14 @@ test('a suggested command addresses the same cluster and target, and does the sa
   const at = `--bootstrap ${node.bootstrap}`
   const suggestion = async (args: string | string[], environment = {}): Promise<string> =>
     (await run(args, { environment })).said.trim().split('\n').at(-1)!.trim()
-  const trim = await suggestion(
-    `topic trim --topic payments -p 1 --before now --bootstrap-server ${node.bootstrap}`,
-  )
+  const trim = await suggestion(`topic trim --topic payments -p 1 --before now --bootstrap-server ${node.bootstrap}`)
   assert.equal(trim, `chronik topic trim payments ${at} --before now --partition 1 --yes`)
   assert.equal((await run(trim.split(' ').slice(1), { environment: {} })).code, 0)
   assert.match((await run('consume payments -e --format %p')).out, /^0$/)
   const inherited = { CHRONIK_BOOTSTRAP: node.bootstrap }
-  assert.equal(
-    await suggestion(['user', 'delete', 'a b'], inherited),
-    `chronik user delete 'a b' ${at} --yes`,
-  )
-  assert.equal(
-    await suggestion('group delete -- -g', inherited),
-    `chronik group delete ${at} --yes -- -g`,
-  )
-  assert.match(
-    await suggestion(`topic describe nowhere ${at}`),
-    new RegExp(`"chronik topic list ${at}"`),
-  )
+  assert.equal(await suggestion(['user', 'delete', 'a b'], inherited), `chronik user delete 'a b' ${at} --yes`)
+  assert.equal(await suggestion('group delete -- -g', inherited), `chronik group delete ${at} --yes -- -g`)
+  assert.match(await suggestion(`topic describe nowhere ${at}`), new RegExp(`"chronik topic list ${at}"`))
 })
 
 test("the option names of Kafka's tools are accepted", async () => {
@@ -310,10 +248,7 @@ test("the option names of Kafka's tools are accepted", async () => {
     run(`${args} --bootstrap-server ${node.bootstrap}`, { environment: {}, input })
   assert.equal((await kafka('topic create --topic spelled')).code, 0)
   assert.equal((await kafka('produce --topic spelled', ['a\nb\n'])).code, 0)
-  assert.equal(
-    (await kafka('consume --topic spelled --from-beginning --max-messages 1')).out,
-    'a\n',
-  )
+  assert.equal((await kafka('consume --topic spelled --from-beginning --max-messages 1')).out, 'a\n')
   assert.match((await kafka('topic describe --topic spelled')).out, /^topic +spelled/)
   for (const wrong of [
     'topic delete -y',
@@ -348,10 +283,7 @@ test('text from clients cannot control the terminal, but records stay exact', as
 test('an error code of the protocol comes with its cause', async () => {
   await run('topic create compacted -c cleanup.policy=compact')
   await run('produce compacted -k :', { input: ['k:v\n'] })
-  assert.match(
-    (await run('topic trim compacted --before end -y')).said,
-    /POLICY_VIOLATION: The topic is compacted/,
-  )
+  assert.match((await run('topic trim compacted --before end -y')).said, /POLICY_VIOLATION: The topic is compacted/)
   const invalid = await run('produce bad/name', { input: ['x\n'] })
   assert.match(invalid.said, /INVALID_TOPIC_EXCEPTION: The topic name is not valid/)
 })

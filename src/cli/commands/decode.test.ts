@@ -39,10 +39,7 @@ before(async () => {
 after(() => node.stop())
 
 function chronik(args: string, input = ''): Promise<Run> {
-  const environment = {
-    CHRONIK_BOOTSTRAP: node.bootstrap,
-    CHRONIK_CLUSTER_HTTP: hostPort(node.http!),
-  }
+  const environment = { CHRONIK_BOOTSTRAP: node.bootstrap, CHRONIK_CLUSTER_HTTP: hostPort(node.http!) }
   return commandsFor(node.bootstrap)(args, { environment, input: [input] })
 }
 
@@ -113,10 +110,7 @@ test('the record browser adds decoded JSON on request, and filters on it', async
 
 test('a condition on encoded records asks for --decode, and a group commits none of them', async () => {
   const alone = await chronik('consume orders -e -q --where item=tea')
-  assert.match(
-    alone.said,
-    /could not test 3 of 3 records: 3 with a schema id in the value \(add --decode/,
-  )
+  assert.match(alone.said, /could not test 3 of 3 records: 3 with a schema id in the value \(add --decode/)
   const member = await chronik('consume orders -e --where item=tea --group picky')
   assert.deepEqual([alone.code, member.code], [1, 1])
   assert.equal((await chronik('consume orders -e --group picky --format %o,')).out, '0,1,3,')
@@ -126,10 +120,7 @@ test('plain text for a topic with a schema gets a warning, and the HTTP API enco
   await chronik('schema register typed-value -', ORDER.replace('Order', 'Typed'))
   await chronik('topic create typed --partitions 1')
   const value = '{"id":1,"item":"a"}'
-  assert.match(
-    (await chronik('produce typed -q', value)).said,
-    /typed has a schema; add --schema typed-value/,
-  )
+  assert.match((await chronik('produce typed -q', value)).said, /typed has a schema; add --schema typed-value/)
   assert.equal((await chronik('produce typed -q --value-format string', value)).said, '')
   const post = async (body: object): Promise<string> => {
     const answer = await fetch(`http://${hostPort(node.http!)}/api/v1/topics/typed/records`, {
@@ -142,14 +133,8 @@ test('plain text for a topic with a schema gets a warning, and the HTTP API enco
   assert.match(await post({ value }), /"warnings":.*typed-value exists/)
   const valueSchema = 'typed-value'
   assert.match(await post({ value: '{"id":"x"}', valueSchema }), /BAD_REQUEST.*does not match/)
-  assert.match(
-    await post({ value, key: '1.5', keyFormat: 'int64' }),
-    /BAD_REQUEST.*not a valid int64/,
-  )
-  assert.doesNotMatch(
-    await post({ value, valueSchema, key: BIG, keyFormat: 'int64' }),
-    /warnings|error/,
-  )
+  assert.match(await post({ value, key: '1.5', keyFormat: 'int64' }), /BAD_REQUEST.*not a valid int64/)
+  assert.doesNotMatch(await post({ value, valueSchema, key: BIG, keyFormat: 'int64' }), /warnings|error/)
   const { records } = await browse('typed', `decode=true&keyFormat=int64&key=${BIG}`)
   assert.partialDeepStrictEqual(records, [
     { offset: 3, keyDecoded: { format: 'int64', json: BIG }, valueDecoded: { json: value } },
@@ -186,9 +171,7 @@ test('nothing is committed while the registry is unavailable', async () => {
 test('a caller who may not read the subject gets no decoded content', async () => {
   const added = await chronik('acl add --user alice --allow read --topic /subjects/orders-value')
   assert.equal(added.code, 0, added.said)
-  const [record] = (
-    await browse('orders', 'decode=true&jsonIn=key&jsonPath=.&jsonValue=9007199254740992')
-  ).records
+  const [record] = (await browse('orders', 'decode=true&jsonIn=key&jsonPath=.&jsonValue=9007199254740992')).records
   assert.deepEqual(Object.keys(record?.valueDecoded ?? {}), ['id', 'error'])
   const { records } = await browse('orders', 'decode=true&jsonPath=item')
   assert.deepEqual(records, [])

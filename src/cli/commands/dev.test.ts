@@ -2,15 +2,7 @@
 // and stopped with nothing left behind.
 
 import assert from 'node:assert/strict'
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -60,10 +52,7 @@ class FakeWorld implements DevWorld {
   readonly callHttp = callHttp
   readonly http = new NodeHttp()
   readonly files = { read: readPrivateFile, write: writePrivateFile }
-  readonly self: DevWorld['self'] = {
-    program: process.execPath,
-    args: ['--input-type=module', '-e', fakeNode, '--'],
-  }
+  readonly self: DevWorld['self'] = { program: process.execPath, args: ['--input-type=module', '-e', fakeNode, '--'] }
   readonly printed: string[] = []
   readonly said: string[] = []
   ask: DevWorld['ask'] = undefined
@@ -109,10 +98,7 @@ async function run(world: FakeWorld, ...args: readonly string[]): Promise<Outcom
 }
 
 const base = await freePorts(9)
-const PORTS = [
-  ...['--kafka-port', String(base), '--raft-port', String(base + 3)],
-  ...['--http-port', String(base + 6)],
-]
+const PORTS = [...['--kafka-port', String(base), '--raft-port', String(base + 3)], ...['--http-port', String(base + 6)]]
 const at = (offset: number) => `127\\.0\\.0\\.1:${base + offset}`
 let directory: string
 let count = 0
@@ -137,10 +123,7 @@ async function until(condition: () => boolean | Promise<boolean>): Promise<void>
 }
 
 /** Runs a cluster for as long as `body` takes, stops it, and sees that no process is left. */
-async function withCluster(
-  args: readonly string[],
-  body: (world: FakeWorld) => Promise<void>,
-): Promise<FakeWorld> {
+async function withCluster(args: readonly string[], body: (world: FakeWorld) => Promise<void>): Promise<FakeWorld> {
   const world = new FakeWorld()
   const ended = run(world, '--data-dir', directory, ...PORTS, ...args)
   await Promise.race([
@@ -297,16 +280,10 @@ describe('refusals', { timeout: 60_000 }, () => {
     assert.match(misspelt.said, /no command "dev stauts"; did you mean status\?/)
     assert.equal((await tell('kill', 'one')).code, 2)
     assert.equal((await tell('kill')).code, 2)
-    assert.match(
-      (await tell('--nodes', '2')).said,
-      /--nodes: 2 is not supported; give 1, 3, 5 or 7/,
-    )
+    assert.match((await tell('--nodes', '2')).said, /--nodes: 2 is not supported; give 1, 3, 5 or 7/)
     assert.match((await tell('--yes')).said, /--yes needs --reset/)
     const none = await run(new FakeWorld(), 'status')
-    assert.match(
-      none.said,
-      /runs in chronik-dev or data; "chronik dev" starts one, or select another/,
-    )
+    assert.match(none.said, /runs in chronik-dev or data; "chronik dev" starts one, or select another/)
   })
 
   test('a directory that can’t be is named', async () => {

@@ -52,16 +52,9 @@ export function command(world: World = realDevWorld): Command {
   const dev = new Command('dev')
     .description('Runs a local cluster for development and failure testing.')
     .usage('[options] [command]')
-    .option(
-      '--nodes <count>',
-      `1, 3, 5 or 7 (default: the number in the data directory, or ${NODES_DEFAULT})`,
-    )
+    .option('--nodes <count>', `1, 3, 5 or 7 (default: the number in the data directory, or ${NODES_DEFAULT})`)
     .option('--data-dir <path>', `directory of the cluster (default: ${DEFAULT_DIRECTORY})`)
-    .option(
-      '--kafka-port <port>',
-      'Kafka port of node 1; the other nodes use the next ports',
-      '9092',
-    )
+    .option('--kafka-port <port>', 'Kafka port of node 1; the other nodes use the next ports', '9092')
     .option('--raft-port <port>', 'Raft port of node 1; the other nodes use the next ports', '9192')
     .option('--http-port <port>', 'HTTP port of node 1; the other nodes use the next ports', '6092')
     .option('--no-restart', 'do not restart a node that crashes')
@@ -130,11 +123,7 @@ function directoryOf(
   disk: ConstructorParameters<typeof DevDirectory>[1]['disk'],
 ): DevDirectory {
   if (dataDir === '') throw usage('--data-dir: the path is empty')
-  return new DevDirectory(absolutePath(dataDir, world), {
-    disk,
-    files: world.files,
-    self: world.selfText,
-  })
+  return new DevDirectory(absolutePath(dataDir, world), { disk, files: world.files, self: world.selfText })
 }
 
 function status(world: World): Command {
@@ -220,12 +209,9 @@ async function control(world: DevWorld, self: Command, request: ControlRequest) 
   const answer = only && (await askSupervisor(world.callHttp, only.note, request))
   if (answer !== undefined) return answer
   const shown = directories.map(({ path }) => shownPath(path, world)).join(' or ')
-  const flag =
-    given === undefined || shown === DEFAULT_DIRECTORY ? '' : ` --data-dir ${shellWord(shown)}`
+  const flag = given === undefined || shown === DEFAULT_DIRECTORY ? '' : ` --data-dir ${shellWord(shown)}`
   const where = given === undefined ? ', or select another with --data-dir' : ''
-  throw new Failure(
-    `no development cluster runs in ${shown}; "${world.selfText} dev${flag}" starts one${where}`,
-  )
+  throw new Failure(`no development cluster runs in ${shown}; "${world.selfText} dev${flag}" starts one${where}`)
 }
 
 /** A supervisor that was killed has left its note; where there is one alone, whoever asks it finds out. */
@@ -239,9 +225,7 @@ async function runningIn(
     if (note !== undefined) noted.push({ path: directory.path, note })
   }
   if (noted.length < 2) return noted
-  const answers = await Promise.all(
-    noted.map(({ note }) => askSupervisor(world.callHttp, note, { action: 'status' })),
-  )
+  const answers = await Promise.all(noted.map(({ note }) => askSupervisor(world.callHttp, note, { action: 'status' })))
   return noted.filter((_, i) => answers[i] !== undefined)
 }
 

@@ -1,15 +1,7 @@
 // The dump of a real data directory, by file, by folder and as a whole.
 
 import assert from 'node:assert/strict'
-import {
-  copyFileSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
@@ -29,10 +21,7 @@ after(() => rmSync(folder, { recursive: true }))
 
 async function dump(...args: string[]): Promise<string> {
   let printed = ''
-  const output = {
-    isClosed: false,
-    write: async (text: string | Uint8Array) => void (printed += String(text)),
-  }
+  const output = { isClosed: false, write: async (text: string | Uint8Array) => void (printed += String(text)) }
   const command = dumpCommand({ disk: nodeEnv().disk, workingDirectory: folder, output })
   await command.exitOverride().parseAsync(args, { from: 'user' })
   return printed

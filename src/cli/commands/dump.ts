@@ -124,9 +124,7 @@ function linesOf(path: string, bytes: Uint8Array, records: boolean): Iterable<st
     case 'checkpoint':
       return dumpCheckpoint(bytes)
     case undefined:
-      throw new Failure(
-        `${path}: unrecognized file name; see chronik dump --help for the supported files`,
-      )
+      throw new Failure(`${path}: unrecognized file name; see chronik dump --help for the supported files`)
   }
 }
 
@@ -142,12 +140,7 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
         const { committed, ...ids } = marker
         const place = { topic, partition: Number(partition), offset: baseOffsetAt(bytes, at) }
         const timestamp = maxTimestampAt(bytes, at)
-        yield JSON.stringify({
-          ...place,
-          timestamp,
-          marker: committed ? 'commit' : 'abort',
-          ...ids,
-        })
+        yield JSON.stringify({ ...place, timestamp, marker: committed ? 'commit' : 'abort', ...ids })
       }
       if (isControlAt(bytes, at)) continue
       for (const record of recordsOf(bytes, at)) {
@@ -160,9 +153,7 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
     }
   } catch (error) {
     if (!(error instanceof BadBatchError)) throw error
-    throw new Failure(
-      `${path}: ${error.message}; omit --records to see how much of the file is intact`,
-    )
+    throw new Failure(`${path}: ${error.message}; omit --records to see how much of the file is intact`)
   }
 }
 

@@ -4,13 +4,7 @@
 import { Command } from 'commander'
 import { usage } from '../../base/failure.ts'
 import { alterConfig, describeConfig } from '../../client/admin-configs.ts'
-import {
-  type AccessOptions,
-  assignment,
-  collect,
-  withAccess,
-  withCluster,
-} from '../cluster-access.ts'
+import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
 import { groupConfigNotes } from '../group-config-notes.ts'
 import { withTarget } from '../kafka-spellings.ts'
@@ -63,19 +57,13 @@ export function groupConfigsCommand(world: () => DataWorld): Command {
     .option('--json', 'print JSON lines')
     .action(async (name: string, given: Given) => {
       const here = world()
-      const configs = await withCluster(here, given, (cluster) =>
-        describeConfig(cluster, { type: 'group', name }),
-      )
+      const configs = await withCluster(here, given, (cluster) => describeConfig(cluster, { type: 'group', name }))
       await here.output.write(
         given.json === true
           ? configs.map((one) => `${JSON.stringify(one)}\n`).join('')
           : textTable(
               ['config', 'value', 'source'],
-              configs.map((one) => [
-                one.name,
-                one.value ?? '',
-                one.isDefault ? 'default' : 'group',
-              ]),
+              configs.map((one) => [one.name, one.value ?? '', one.isDefault ? 'default' : 'group']),
             ),
       )
     })

@@ -29,8 +29,7 @@ interface Given extends AccessOptions {
   readonly members?: boolean
 }
 
-type QueueRow = QueueProgress &
-  Pick<GroupProgress, 'retained'> & { readonly waiting: number | null }
+type QueueRow = QueueProgress & Pick<GroupProgress, 'retained'> & { readonly waiting: number | null }
 
 const helpEnd = `
 Lag counts neither transaction markers nor aborted records. For a share group, "waiting" and "in flight" are the unfinished records;
@@ -50,30 +49,20 @@ export function describeGroupCommand(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const group = await describeGroup(cluster, groupId)
-        const show = async (
-          progress: readonly (GroupProgress | QueueRow)[],
-          tables: () => string[],
-        ): Promise<void> => {
+        const show = async (progress: readonly (GroupProgress | QueueRow)[], tables: () => string[]): Promise<void> => {
           const heldBack = await findHeldPartitions(
             cluster,
             progress.filter(({ lag }) => (lag ?? 0) > 0),
           )
-          if (given.json === true)
-            return here.output.write(`${JSON.stringify({ ...group, progress, heldBack })}\n`)
+          if (given.json === true) return here.output.write(`${JSON.stringify({ ...group, progress, heldBack })}\n`)
           const note = heldBackNote(heldBack, suggested(here, given, 'transaction list'))
-          const body =
-            given.members === true
-              ? [members(group)]
-              : [...tables(), ...uncommittedNote(group, progress)]
+          const body = given.members === true ? [members(group)] : [...tables(), ...uncommittedNote(group, progress)]
           return here.output.write([headOf(group), ...body, ...note].join('\n'))
         }
         if (group.type === 'share') {
           const rows = await queueRows(cluster, group)
           // A partition has any number of members, so they get a table of their own.
-          return show(rows, () => [
-            queue(rows),
-            ...(group.members.length > 0 ? [members(group)] : []),
-          ])
+          return show(rows, () => [queue(rows), ...(group.members.length > 0 ? [members(group)] : [])])
         }
         const progress = await groupProgress(cluster, group)
         if (group.state === 'Dead' && progress.length === 0) {
@@ -87,10 +76,7 @@ export function describeGroupCommand(world: () => DataWorld): Command {
 }
 
 /** `classic`, `consumer`, `share`, or for instance `classic (connect)`. */
-export function groupTypeText(group: {
-  readonly type: string
-  readonly protocolType: string
-}): string {
+export function groupTypeText(group: { readonly type: string; readonly protocolType: string }): string {
   const { type, protocolType } = group
   return ['', 'consumer', type].includes(protocolType) ? type : `${type} (${protocolType})`
 }
@@ -110,9 +96,7 @@ const hostOf = (clientHost: string): string => clientHost.replace(/^\//, '')
 
 function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): string {
   if (progress.length === 0) return 'the group has no committed offsets\n'
-  const owners = new Map(
-    group.members.flatMap((member) => member.assignment.map((at) => [keyOf(at), member] as const)),
-  )
+  const owners = new Map(group.members.flatMap((member) => member.assignment.map((at) => [keyOf(at), member] as const)))
   const rows = progress.map((at): Cell[] => {
     const { memberId = '', clientHost = '' } = owners.get(keyOf(at)) ?? {}
     const figures = [at.committed ?? '-', at.end ?? '-', at.lag ?? '-']
@@ -122,10 +106,7 @@ function offsets(group: DescribedGroup, progress: readonly GroupProgress[]): str
 }
 
 /** One line, or none if every partition has an offset. */
-function uncommittedNote(
-  { type }: DescribedGroup,
-  progress: readonly Pick<GroupProgress, 'retained'>[],
-): string[] {
+function uncommittedNote({ type }: DescribedGroup, progress: readonly Pick<GroupProgress, 'retained'>[]): string[] {
   const counts = progress.flatMap(({ retained }) => (retained === undefined ? [] : [retained]))
   if (counts.length === 0) return []
   const [offset, config] =
@@ -140,20 +121,14 @@ function uncommittedNote(
         counts.reduce<number>((sum, count) => sum + (count ?? 0), 0),
         'record',
       )}`
-  return [
-    `the lag leaves out ${subject}, with ${records}; ${config} decides whether they are read\n`,
-  ]
+  return [`the lag leaves out ${subject}, with ${records}; ${config} decides whether they are read\n`]
 }
 
 async function queueRows(cluster: Cluster, group: DescribedGroup): Promise<QueueRow[]> {
   const known = await findShareOffsets(cluster, group.groupId)
   const started = known.filter(({ startOffset }) => startOffset !== null)
   const rows = new Map(known.map((one) => [keyOf(one), queueRow(one)]))
-  for (const { topic, partition, retained } of await uncommittedPartitions(
-    cluster,
-    started,
-    known,
-  )) {
+  for (const { topic, partition, retained } of await uncommittedPartitions(cluster, started, known)) {
     const at = { topic, partition }
     rows.set(keyOf(at), { ...(rows.get(keyOf(at)) ?? queueRow(unstartedQueue(at))), retained })
   }
@@ -172,22 +147,13 @@ function queue(rows: readonly QueueRow[]): string {
     ['topic', 'partition', 'start', 'lag', 'waiting', 'in flight', ...totals],
     rows.map((row) => {
       const { topic, partition, startOffset, lag, waiting, inFlight } = row
-      const figures = [
-        startOffset,
-        lag,
-        waiting,
-        inFlight,
-        row.redelivered,
-        row.archived,
-        row.deadLettered,
-      ]
+      const figures = [startOffset, lag, waiting, inFlight, row.redelivered, row.archived, row.deadLettered]
       return [topic, partition, ...figures.map((cell) => cell ?? '-')]
     }),
   )
   const reasons = new Set(rows.flatMap(({ deadLetterError }) => deadLetterError ?? []))
   const notes = [...reasons].map(
-    (reason) =>
-      `records are waiting for dead letters that can't be written: ${visibleText(reason)}\n`,
+    (reason) => `records are waiting for dead letters that can't be written: ${visibleText(reason)}\n`,
   )
   return [table, ...notes].join('\n')
 }

@@ -6,10 +6,7 @@ import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
 
 test('a group that has read everything has no lag, whichever node holds the partition', async () => {
-  const config = {
-    'transaction.state.log.num.partitions': '1',
-    'offsets.topic.num.partitions': '1',
-  }
+  const config = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   const cluster = await SimCluster.start({ config })
   const chronik = new SimCommands(cluster)
   const nodes = [1, 2, 3]
@@ -22,8 +19,7 @@ test('a group that has read everything has no lag, whichever node holds the part
   for (const id of [1, 2]) {
     const topic = `on-${id}`
     await cluster.create(topic, { assignments: [[id]] })
-    for (const input of ['a\n', 'b\n'])
-      await chronik.out(`produce ${topic} --transaction`, { input })
+    for (const input of ['a\n', 'b\n']) await chronik.out(`produce ${topic} --transaction`, { input })
     const reset = `group reset-offsets readers --topic ${topic} --execute --to-offset`
     await chronik.out(`${reset} 0`)
     assert.equal(await lagOf(topic), 2)
@@ -48,9 +44,7 @@ test('deleted records are not the lag of an idle share group, whichever node hol
   ] as const) {
     await cluster.create(topic, { assignments: [[id]] })
     await chronik.out(`produce ${topic} ${option}`, { input: 'a\nb\nc\n' })
-    await chronik.out(
-      `group reset-offsets ${topic} --share --topic ${topic} --to-earliest --execute`,
-    )
+    await chronik.out(`group reset-offsets ${topic} --share --topic ${topic} --to-earliest --execute`)
     await chronik.out(`topic trim ${topic} --before 2 --yes`)
     const { progress } = JSON.parse(await chronik.out(`group describe ${topic} --json`))
     assert.partialDeepStrictEqual(progress, [{ startOffset: 2, lag: 1 }])
@@ -64,10 +58,7 @@ test('deleted records are not the lag of an idle share group, whichever node hol
 })
 
 test('partitions without a commit are listed and counted, not left out', async () => {
-  const config = {
-    'share.coordinator.state.topic.num.partitions': '1',
-    'offsets.topic.num.partitions': '1',
-  }
+  const config = { 'share.coordinator.state.topic.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   const cluster = await SimCluster.start({ config })
   const chronik = new SimCommands(cluster)
   await cluster.create('three', { assignments: [[1], [2], [3]] })
@@ -83,10 +74,7 @@ test('partitions without a commit are listed and counted, not left out', async (
     await chronik.out(`group reset-offsets ${group} --topic three:0 --to-earliest --execute`)
     const described = await chronik.out(`group describe ${group.split(' ')[0]}`)
     assert.match(described, /three +1 +-.*\nthree +2 +-/)
-    assert.match(
-      described,
-      /the lag leaves out 2 partitions without a \w+ offset, with up to 2 records/,
-    )
+    assert.match(described, /the lag leaves out 2 partitions without a \w+ offset, with up to 2 records/)
   }
   assert.equal(await uncommitted('readers'), 2)
   await chronik.out('group reset-offsets readers --topic three --to-earliest --execute')

@@ -9,12 +9,7 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { checkMayCommit } from '../../client/commit-rights.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import {
-  commitOffsets,
-  type CommittedOffset,
-  fetchCommitted,
-  NO_MEMBER,
-} from '../../client/group-offsets.ts'
+import { commitOffsets, type CommittedOffset, fetchCommitted, NO_MEMBER } from '../../client/group-offsets.ts'
 import { type PlannedOffset, planReset, type ResetTo } from '../../client/offset-reset.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../client/share/admin-share-offsets.ts'
@@ -59,11 +54,7 @@ Examples:
 export function resetOffsets(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('reset-offsets'), 'group'))
     .description('Resets the offsets of a consumer group or share group that has no members.')
-    .option(
-      '--topic <name[:partitions]>',
-      'a whole topic, or some partitions as name:0,3; may be repeated',
-      collect,
-    )
+    .option('--topic <name[:partitions]>', 'a whole topic, or some partitions as name:0,3; may be repeated', collect)
     .option('--all-topics', 'all partitions for which the group has committed offsets')
     .option('--to-earliest', 'reset to the log start offset')
     .option('--to-latest', 'reset to the log end offset')
@@ -122,9 +113,7 @@ function targetOf(given: Given, world: DataWorld): ResetTo {
   if (shiftBy !== undefined) targets.push({ shiftBy: shiftOf(shiftBy) })
   const [target, another] = targets
   if (target !== undefined && another === undefined) return target
-  throw usage(
-    'give exactly one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by',
-  )
+  throw usage('give exactly one of --to-earliest, --to-latest, --to-offset, --to-datetime, --shift-by')
 }
 
 function shiftOf(text: string): number {
@@ -188,8 +177,7 @@ function storeOf(
     return {
       read: async () =>
         (group === undefined ? [] : await findShareOffsets(cluster, groupId)).flatMap(
-          ({ topic, partition, startOffset: offset }) =>
-            offset === null ? [] : [{ topic, partition, offset }],
+          ({ topic, partition, startOffset: offset }) => (offset === null ? [] : [{ topic, partition, offset }]),
         ),
       write: (offsets) => resetShareOffsets(cluster, groupId, offsets),
     }
@@ -211,8 +199,7 @@ export function hasMembers(
 ): Failure {
   const hosts = [...new Set(members.map(({ clientHost }) => clientHost.replace(/^\//, '')))]
   const where = hosts.length === 0 ? '' : `, at ${hosts.slice(0, 3).join(', ')}`
-  const timeout =
-    type === 'classic' ? 'its session.timeout.ms' : `the group's ${type}.session.timeout.ms`
+  const timeout = type === 'classic' ? 'its session.timeout.ms' : `the group's ${type}.session.timeout.ms`
   return new Failure(
     `group ${visibleText(groupId)} has ${plural(members.length, 'member')}${where}; stop its consumers before you ${what} ` +
       `(${suggested(world, given, 'group describe', groupId)} lists them; a killed consumer remains until ${timeout} expires)`,
@@ -228,9 +215,7 @@ async function partitionsOf(
   if (topics === undefined) {
     const existing = await existingOf(cluster, committed)
     if (existing.length > 0) return existing.toSorted(byPlace)
-    throw new Failure(
-      `group ${visibleText(groupId)} has no committed offsets; name its topics with --topic`,
-    )
+    throw new Failure(`group ${visibleText(groupId)} has no committed offsets; name its topics with --topic`)
   }
   const names = [...new Set(topics.map(({ name }) => name))]
   const described = await describeTopics(cluster, names)
@@ -240,9 +225,7 @@ async function partitionsOf(
     const count = counts.get(name) ?? 0
     for (const partition of partitions ?? Array.from({ length: count }).keys()) {
       if (partition >= count) {
-        throw new Failure(
-          `${name} has no partition ${partition}; it has partitions 0 to ${count - 1}`,
-        )
+        throw new Failure(`${name} has no partition ${partition}; it has partitions 0 to ${count - 1}`)
       }
       chosen.set(`${name} ${partition}`, { topic: name, partition })
     }
@@ -275,12 +258,6 @@ async function commit(
 function tableOf(planned: readonly PlannedOffset[]): string {
   return textTable(
     ['topic', 'partition', 'committed', 'new', 'end'],
-    planned.map(({ topic, partition, from, to, end }) => [
-      topic,
-      partition,
-      from ?? '-',
-      to ?? '-',
-      end,
-    ]),
+    planned.map(({ topic, partition, from, to, end }) => [topic, partition, from ?? '-', to ?? '-', end]),
   )
 }

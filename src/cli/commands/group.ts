@@ -35,20 +35,12 @@ export function command(world: () => DataWorld = realDataWorld): Command {
 function list(world: () => DataWorld): Command {
   return withAccess(new Command('list'))
     .description('Lists the groups.')
-    .addOption(
-      new Option('--type <type>', 'list only groups of this type').choices([
-        'classic',
-        'consumer',
-        'share',
-      ]),
-    )
+    .addOption(new Option('--type <type>', 'list only groups of this type').choices(['classic', 'consumer', 'share']))
     .option('--json', 'print JSON lines')
     .action(async (given: Given) => {
       const here = world()
       await withCluster(here, given, async (cluster) => {
-        const groups = (await listAllGroups(cluster)).filter(
-          ({ type }) => type === (given.type ?? type),
-        )
+        const groups = (await listAllGroups(cluster)).filter(({ type }) => type === (given.type ?? type))
         if (given.json === true) {
           for (const group of groups) await here.output.write(`${JSON.stringify(group)}\n`)
         } else if (groups.length === 0) {
@@ -65,22 +57,20 @@ function remove(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('delete'), 'group'))
     .description('Deletes a group that has no members, and its committed offsets.')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(
-      async (groupId: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
-        const here = world()
-        if (given.yes !== true) {
-          const question = `Delete group ${visibleText(groupId)} and its committed offsets?`
-          await confirm(here, { question, command: self })
+    .action(async (groupId: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
+      const here = world()
+      if (given.yes !== true) {
+        const question = `Delete group ${visibleText(groupId)} and its committed offsets?`
+        await confirm(here, { question, command: self })
+      }
+      await withCluster(here, given, async (cluster) => {
+        try {
+          await deleteGroup(cluster, groupId)
+        } catch (error) {
+          if (!(error instanceof KafkaError) || error.error !== 'NON_EMPTY_GROUP') throw error
+          throw hasMembers(here, given, await describeGroup(cluster, groupId), 'delete it')
         }
-        await withCluster(here, given, async (cluster) => {
-          try {
-            await deleteGroup(cluster, groupId)
-          } catch (error) {
-            if (!(error instanceof KafkaError) || error.error !== 'NON_EMPTY_GROUP') throw error
-            throw hasMembers(here, given, await describeGroup(cluster, groupId), 'delete it')
-          }
-        })
-        here.say(`deleted ${visibleText(groupId)}`)
-      },
-    )
+      })
+      here.say(`deleted ${visibleText(groupId)}`)
+    })
 }

@@ -13,12 +13,7 @@ import { command as consume } from './consume.ts'
 import { command as produce } from './produce.ts'
 import { command as topic } from './topic.ts'
 
-const env = {
-  clock: new NodeClock(),
-  timers: new NodeTimers(),
-  random: new NodeRandom(),
-  network: new NodeNetwork(),
-}
+const env = { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() }
 const commands = { consume, produce, topic }
 let node: Chronik
 
@@ -91,8 +86,7 @@ function start(
   return { done, lines, taken: taken.promise, stop: () => listener() }
 }
 
-const wait = (ms: number): Promise<void> =>
-  new Promise((resolve) => void env.timers.after(ms, resolve))
+const wait = (ms: number): Promise<void> => new Promise((resolve) => void env.timers.after(ms, resolve))
 const numbers = (from: number, to: number): string =>
   Array.from({ length: to - from }, (_, i) => `${from + i}\n`).join('')
 

@@ -35,29 +35,17 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   }
   await source.run('acl add --user alice --allow read --topic orders')
   await source.run('schema register one - --type avro', { input: ['"int"'] })
-  assert.match(
-    await run(`link check ${all}`),
-    /2 topics .* 4 records .* 1 ACL, 0 quotas, 1 schema version[^]*alice/,
-  )
-  assert.match(
-    await run(`link start ${all} --http ${source.http}`, { exit: 2 }),
-    /different clusters/,
-  )
+  assert.match(await run(`link check ${all}`), /2 topics .* 4 records .* 1 ACL, 0 quotas, 1 schema version[^]*alice/)
+  assert.match(await run(`link start ${all} --http ${source.http}`, { exit: 2 }), /different clusters/)
   assert.match(await run(`link verify ${from}`, { exit: 1 }), /logs, orders: it is not linked/)
 
-  await run(`link start ${all} --json`, {
-    stopWhen: (line) => /"topics":2.*"following"/.test(line),
-  })
+  await run(`link start ${all} --json`, { stopWhen: (line) => /"topics":2.*"following"/.test(line) })
   assert.match(await run('link status'), /orders +inactive +1 +0 /)
   assert.match(
     await (await fetch(`http://${http}/api/v1/links?search=ord`)).text(),
     /"orders".*"inactive".*"total":1.*"unreportedSources":\[\]/,
   )
-  const post = {
-    method: 'POST',
-    headers: { 'content-type': 'application/json' },
-    body: '{"value":"a"}',
-  }
+  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"value":"a"}' }
   assert.match(
     await (await fetch(`http://${http}/api/v1/topics/__chronik_link/records`, post)).text(),
     /only a cluster link/,
@@ -74,10 +62,7 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   await source.run('topic delete taken --yes')
   const promote = `link promote ${all} --topic ord* --quiet-seconds 0.01`
   await run(promote, { answer: false, exit: 1 })
-  assert.match(
-    await run(`${promote} --yes`),
-    /Promoted 1 topic: orders[^]*deny write topic \*\): not copied/,
-  )
+  assert.match(await run(`${promote} --yes`), /Promoted 1 topic: orders[^]*deny write topic \*\): not copied/)
   assert.match(await run(promote), /Already promoted: orders/)
   await run('produce orders', { input: ['new\n'] })
   await run('schema register three - --type avro', { input: ['"string"'], exit: 1 })
@@ -86,10 +71,7 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
     await run('link failover --yes'),
     /May be missing here:\n {2}logs: records that the source acknowledged after/,
   )
-  assert.equal(
-    JSON.parse(await run('schema register three - --type avro --json', { input: ['"string"'] })).id,
-    3,
-  )
+  assert.equal(JSON.parse(await run('schema register three - --type avro --json', { input: ['"string"'] })).id, 3)
   assert.match(
     await run(`link verify ${from}`, { exit: 1 }),
     /orders +3 +0 +equal\n[^]*logs-0: offsets 2 to 2 are only in the source/,
@@ -97,21 +79,13 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
   assert.match(await run(`link promote ${from}`), /logs-0: offsets 2 to 2/)
   await source.run('topic create stray --partitions 1')
   await source.run('schema register four - --type avro', { input: ['"float"'] })
-  assert.match(
-    await run(`link check ${all}`, { exit: 1 }),
-    /stray: every topic of this link is promoted/,
-  )
-  await run(`link start ${all} --topic stray --skip acls --json`, {
-    stopWhen: (line) => /"following"/.test(line),
-  })
+  assert.match(await run(`link check ${all}`, { exit: 1 }), /stray: every topic of this link is promoted/)
+  await run(`link start ${all} --topic stray --skip acls --json`, { stopWhen: (line) => /"following"/.test(line) })
   assert.match(
     await run('link status'),
     /Problems:\n[^]*schemas.*\n[^]*Warnings:\n[^]*ACLs: not copied \(--skip acls\)/,
   )
-  assert.match(
-    await (await fetch(`http://${http}/api/v1/links`)).text(),
-    /"kind":"schema","severity":"error"/,
-  )
+  assert.match(await (await fetch(`http://${http}/api/v1/links`)).text(), /"kind":"schema","severity":"error"/)
   assert.ok(node.metrics.sum('chronik_link_problems', { kind: 'schema', severity: 'error' }) > 0)
   const late = await source.run('consume logs --partition 0 --from 2 --json --until-end --quiet')
   await run('produce logs --json', { input: [late] })
@@ -119,23 +93,14 @@ test('check, start, verify, promote and failover, with ACLs and schemas', async 
 })
 
 test('what cannot be linked is refused with the reason', async (t) => {
-  const [source, { node, run }] = [
-    await side(t, AUTHORIZER),
-    await side(t, { 'chronik.partitions.max': '4' }),
-  ]
+  const [source, { node, run }] = [await side(t, AUTHORIZER), await side(t, { 'chronik.partitions.max': '4' })]
   const from = `--from ${source.node.bootstrap}`
   await source.run('acl add --user alice --allow read --group g')
   for (const command of [source.run, run]) await command('topic create taken --partitions 1')
-  assert.match(
-    await run(`link check ${from}`, { exit: 1 }),
-    /taken: this cluster has another topic[^]*no authorizer/,
-  )
+  assert.match(await run(`link check ${from}`, { exit: 1 }), /taken: this cluster has another topic[^]*no authorizer/)
   assert.match(await run(`link start ${from}`, { exit: 1 }), /--skip acls.*no authorizer/)
   await run(`link check ${from} --skip acls --exclude tak*`)
-  assert.match(
-    await run(`link check ${from} --skip acls --topic tak.*`, { exit: 1 }),
-    /matches no topic.*try 'tak\*'/,
-  )
+  assert.match(await run(`link check ${from} --skip acls --topic tak.*`, { exit: 1 }), /matches no topic.*try 'tak\*'/)
   assert.match(await run(`link check --from ${source.http}`, { exit: 1 }), /not its HTTP/)
   for (const topic of ['a', 'b']) await source.run(`topic create ${topic} --partitions 2`)
   assert.match(
@@ -143,8 +108,7 @@ test('what cannot be linked is refused with the reason', async (t) => {
     /all topics together.*chronik\.partitions\.max/,
   )
   for (const [line, message] of Object.entries({
-    'promote --from-registry http://a:hunter2@127.0.0.1':
-      /^(?![^]*hunter2).*remove the credentials/,
+    'promote --from-registry http://a:hunter2@127.0.0.1': /^(?![^]*hunter2).*remove the credentials/,
     start: /name the source cluster/,
     [`start --from ${node.bootstrap}`]: /the same cluster/,
     [`start ${from} --rate 50`]: /--rate: 50 is not a rate/,

@@ -4,13 +4,7 @@ import { Command } from 'commander'
 import { withHttp } from '../admin-client.ts'
 import { realBackupWorld } from '../backup-options.ts'
 import { checkAction, statusAction, verifyAction } from '../link/inspect.ts'
-import {
-  type LinkGiven,
-  type LinkWorld,
-  withMetadata,
-  withSource,
-  withTopics,
-} from '../link/options.ts'
+import { type LinkGiven, type LinkWorld, withMetadata, withSource, withTopics } from '../link/options.ts'
 import { startAction, type StartGiven } from '../link/start.ts'
 import { failoverAction, promoteAction, type SwitchGiven } from '../link/switchover.ts'
 
@@ -28,15 +22,12 @@ export function command(world: () => LinkWorld = realBackupWorld): Command {
   const link = new Command('link')
     .description('Copies a Kafka or Chronik cluster into this one, and keeps every offset.')
     .addHelpText('after', helpEnd)
-  const copying = (name: string): Command =>
-    withMetadata(withTopics(withSource(link.command(name))))
+  const copying = (name: string): Command => withMetadata(withTopics(withSource(link.command(name))))
   copying('check')
     .description('Shows what a link would copy, and what would not work here. Changes nothing.')
     .action((given: LinkGiven) => checkAction(world(), given))
   copying('start')
-    .description(
-      'Follows the source until it is stopped. Keeps no local state, and resumes after a restart.',
-    )
+    .description('Follows the source until it is stopped. Keeps no local state, and resumes after a restart.')
     .option('--rate <rate>', 'copy at most this much per second, such as 50MB (default: no limit)')
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics on this address')
     .action((given: StartGiven) => startAction(world(), given))
@@ -47,21 +38,13 @@ export function command(world: () => LinkWorld = realBackupWorld): Command {
     .description('Reads the topics from both clusters, and compares their batches by checksum.')
     .action((given: LinkGiven) => verifyAction(world(), given))
   copying('promote')
-    .description(
-      'Makes linked topics writable, once the source is quiet and everything is copied. Safe to repeat.',
-    )
+    .description('Makes linked topics writable, once the source is quiet and everything is copied. Safe to repeat.')
     .option('--wait <seconds>', 'time to wait for the source to become quiet', '10')
-    .option(
-      '--quiet-seconds <seconds>',
-      'time without a change after which the source is quiet',
-      '2',
-    )
+    .option('--quiet-seconds <seconds>', 'time without a change after which the source is quiet', '2')
     .option(...YES)
     .action((given: SwitchGiven, running: Command) => promoteAction(world(), given, running))
   withHttp(withTopics(link.command('failover')))
-    .description(
-      'Makes linked topics writable without the source, and says what may be missing. Safe to repeat.',
-    )
+    .description('Makes linked topics writable without the source, and says what may be missing. Safe to repeat.')
     .option(...YES)
     .action((given: SwitchGiven, running: Command) => failoverAction(world(), given, running))
   return link

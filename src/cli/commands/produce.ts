@@ -16,11 +16,7 @@ import { Failure, usage } from '../../base/failure.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { realDataWorld } from '../real-data-world.ts'
 import { withTarget } from '../kafka-spellings.ts'
-import {
-  produceInTransaction,
-  TRANSACTIONAL_ID_PREFIX,
-  type TransactionPlan,
-} from '../produce/in-transaction.ts'
+import { produceInTransaction, TRANSACTIONAL_ID_PREFIX, type TransactionPlan } from '../produce/in-transaction.ts'
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { mismatchWarning } from '../produce/expected-encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
@@ -92,10 +88,7 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .option('--csv', 'read a CSV table; each row becomes a JSON object')
     .option('--key-column <name>', 'with --csv: the column that holds the keys')
     .option('--delimiter <character>', 'with --csv: the field delimiter (default: detected)')
-    .option(
-      '--header-line <number>',
-      'with --csv: the line with the column names (default: detected)',
-    )
+    .option('--header-line <number>', 'with --csv: the line with the column names (default: detected)')
     .option('--last-line <number>', 'with --csv: the last line of the table, or end')
     .option('--schema <subject>', "encode the values with this subject's schema")
     .option('--schema-version <number>', 'with --schema: the version (default: latest)')
@@ -106,22 +99,12 @@ export function command(world: () => DataWorld = realDataWorld): Command {
     .addOption(formatOption('key').conflicts('keySchema'))
     .addOption(formatOption('value').conflicts('schema'))
     .option('--trim', 'read lines as text: trim white space and skip blank lines')
-    .option(
-      '--encoding <name>',
-      'encoding of input that is not UTF-8, such as windows-1252 (Latin-1)',
-    )
-    .option(
-      '-p, --partition <number>',
-      'send to this partition (default: by key, or spread over all)',
-    )
+    .option('--encoding <name>', 'encoding of input that is not UTF-8, such as windows-1252 (Latin-1)')
+    .option('-p, --partition <number>', 'send to this partition (default: by key, or spread over all)')
     .option('-H, --header <name=value>', 'add a header to every record; may be repeated', collect)
+    .addOption(new Option('-z, --codec <codec>', 'compression codec').choices(CODECS).default('none'))
     .addOption(
-      new Option('-z, --codec <codec>', 'compression codec').choices(CODECS).default('none'),
-    )
-    .addOption(
-      new Option('--acks <acks>', 'acknowledgements required for a write')
-        .choices(['all', '1', '0'])
-        .default('all'),
+      new Option('--acks <acks>', 'acknowledgements required for a write').choices(['all', '1', '0']).default('all'),
     )
     .option('--transaction', 'write all of the input or nothing')
     .option(
@@ -142,9 +125,7 @@ export function command(world: () => DataWorld = realDataWorld): Command {
       const encoder =
         (given.schema ?? given.keySchema) === undefined
           ? undefined
-          : await (
-              await import('../produce/encoding.ts')
-            ).ProduceEncoding.open(here, given, plain.kind)
+          : await (await import('../produce/encoding.ts')).ProduceEncoding.open(here, given, plain.kind)
       const format = encoder === undefined ? plain : { ...plain, encoder }
       try {
         if (here.inputFile !== undefined && !takesAnything(format)) {
@@ -178,8 +159,7 @@ function checkSchemaOptions(given: Given): void {
 
 function readingFrom(path: string, world: DataWorld): DataWorld {
   const file = opened(path)
-  if (file === undefined)
-    throw usage(`${path} is not a regular file; pipe its content to standard input`)
+  if (file === undefined) throw usage(`${path} is not a regular file; pipe its content to standard input`)
   // What has no size may have content all the same, which a system writes as it is read.
   const inputFile = file.bytes > 0 ? file : undefined
   return { ...world, input: file.read(), inputFile, inputIsTerminal: false }
@@ -200,23 +180,17 @@ function formatOf(topic: string, given: Given): InputFormat {
   const { keyColumn, headerLine, lastLine, keyFormat, valueFormat } = given
   const [keySeparator, delimiter] = [separatorOf(given.keySeparator), separatorOf(given.delimiter)]
   const hasBinaryValues = (valueFormat ?? 'string') !== 'string'
-  if (csv && hasBinaryValues)
-    throw usage('with --csv, each value is a JSON object; omit --value-format')
+  if (csv && hasBinaryValues) throw usage('with --csv, each value is a JSON object; omit --value-format')
   if (json && csv) throw usage('give either --json or --csv')
-  if (json && keySeparator !== undefined)
-    throw usage('with --json, the key is the "key" field; omit --key-separator')
-  if (csv && keySeparator !== undefined)
-    throw usage('with --csv, use --key-column instead of --key-separator')
+  if (json && keySeparator !== undefined) throw usage('with --json, the key is the "key" field; omit --key-separator')
+  if (csv && keySeparator !== undefined) throw usage('with --csv, use --key-column instead of --key-separator')
   if (!csv && (keyColumn ?? delimiter ?? headerLine ?? lastLine) !== undefined)
     throw usage('--key-column, --delimiter, --header-line and --last-line need --csv')
   if (keySeparator === '') throw usage('--key-separator is empty')
-  if (delimiter !== undefined && delimiter.length !== 1)
-    throw usage('--delimiter must be a single character')
+  if (delimiter !== undefined && delimiter.length !== 1) throw usage('--delimiter must be a single character')
   if ((json || csv) && trim) throw usage('--json and --csv already trim white space; omit --trim')
   if (encoding !== undefined && !json && !csv && !trim && given.schema === undefined) {
-    throw usage(
-      '--encoding needs --trim, --json or --csv; without them, lines are sent as raw bytes',
-    )
+    throw usage('--encoding needs --trim, --json or --csv; without them, lines are sent as raw bytes')
   }
   const headers = header.map((text) => {
     const [name, value] = assignment(text, '--header')
@@ -231,9 +205,7 @@ function formatOf(topic: string, given: Given): InputFormat {
     delimiter,
     ...tableLinesOf(given),
     trim: trim || (kind === undefined && (given.schema !== undefined || hasBinaryValues)),
-    ...((keyFormat ?? valueFormat) !== undefined && {
-      formats: { key: keyFormat, value: valueFormat },
-    }),
+    ...((keyFormat ?? valueFormat) !== undefined && { formats: { key: keyFormat, value: valueFormat } }),
     encoding,
     keySeparator,
     partition: index,
@@ -242,22 +214,13 @@ function formatOf(topic: string, given: Given): InputFormat {
 }
 
 function tableLinesOf(given: Given): Pick<InputFormat, 'headerLine' | 'lastLine'> {
-  const headerLine =
-    given.headerLine === undefined ? undefined : wholeNumber(given.headerLine, '--header-line', 1)
+  const headerLine = given.headerLine === undefined ? undefined : wholeNumber(given.headerLine, '--header-line', 1)
   if (given.lastLine === undefined) return { headerLine }
-  const lastLine =
-    given.lastLine === 'end'
-      ? Infinity
-      : wholeNumber(given.lastLine, '--last-line', headerLine ?? 1)
+  const lastLine = given.lastLine === 'end' ? Infinity : wholeNumber(given.lastLine, '--last-line', headerLine ?? 1)
   return { headerLine, lastLine }
 }
 
-async function produceLines(
-  world: DataWorld,
-  cluster: Cluster,
-  given: Given,
-  format: InputFormat,
-): Promise<void> {
+async function produceLines(world: DataWorld, cluster: Cluster, given: Given, format: InputFormat): Promise<void> {
   const producer = new Producer(cluster, producerOptions(given))
   const sender = new InputSender(world, format, given.quiet === true)
   const { tally } = sender
@@ -292,8 +255,7 @@ function onStop(world: DataWorld, producer: Producer, sender: InputSender): () =
     if (firstAtMs === undefined) {
       firstAtMs = nowMs
       sender.stop()
-      if (producer.bufferedBytes > 0)
-        world.say('waiting for acknowledgements; press Ctrl-C again to give up')
+      if (producer.bufferedBytes > 0) world.say('waiting for acknowledgements; press Ctrl-C again to give up')
     } else if (nowMs - firstAtMs >= REPEAT_MS) {
       producer.abort()
     }
@@ -309,10 +271,8 @@ function transactionOf(world: DataWorld, given: Given): TransactionPlan | undefi
   }
   if (given.acks !== 'all') throw usage('a transaction needs --acks all')
   if (transactionalId === '') throw usage('--transactional-id is empty')
-  const timeoutMs =
-    timeout === undefined ? undefined : Math.ceil(positive(timeout, '--transaction-timeout') * 1000)
-  if ((timeoutMs ?? 0) > TIMEOUT_MS_MAX)
-    throw usage(`--transaction-timeout: ${timeout} is too long`)
+  const timeoutMs = timeout === undefined ? undefined : Math.ceil(positive(timeout, '--transaction-timeout') * 1000)
+  if ((timeoutMs ?? 0) > TIMEOUT_MS_MAX) throw usage(`--transaction-timeout: ${timeout} is too long`)
   return {
     transactionalId,
     timeoutMs,

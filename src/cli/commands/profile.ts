@@ -28,11 +28,7 @@ export function command(world: () => World = realWorld): Command {
       if (profiles.size === 0) {
         return here.say(`there are no profiles; define them in ${path}, like this:\n\n${EXAMPLE}`)
       }
-      const rows = [...profiles].map(([name, { bootstrap = '-', http = '-' }]) => [
-        name,
-        bootstrap,
-        http,
-      ])
+      const rows = [...profiles].map(([name, { bootstrap = '-', http = '-' }]) => [name, bootstrap, http])
       await here.output.write(textTable(['profile', 'bootstrap', 'http'], rows))
       here.say(`from ${path}`)
     })

@@ -17,17 +17,9 @@ const NONE = 'none'
 
 /** By the option that sets it. */
 const QUOTAS = {
-  produce: {
-    name: 'producer_byte_rate',
-    unit: 'bytes/s',
-    what: 'produce rate, in bytes per second',
-  },
+  produce: { name: 'producer_byte_rate', unit: 'bytes/s', what: 'produce rate, in bytes per second' },
   consume: { name: 'consumer_byte_rate', unit: 'bytes/s', what: 'fetch rate, in bytes per second' },
-  requests: {
-    name: 'request_percentage',
-    unit: '%',
-    what: "percentage of a node's request processing time",
-  },
+  requests: { name: 'request_percentage', unit: '%', what: "percentage of a node's request processing time" },
   partitions: {
     name: 'controller_mutation_rate',
     unit: 'per second',
@@ -68,10 +60,7 @@ export function command(world: () => DataWorld = realDataWorld): Command {
 function withWhose(command: Command): Command {
   return withAccess(command)
     .option('-u, --user <name>', "a user; '*' is the default for users without their own quota")
-    .option(
-      '-c, --client-id <name>',
-      "a client id, alone or with --user; '*' selects the default quota",
-    )
+    .option('-c, --client-id <name>', "a client id, alone or with --user; '*' selects the default quota")
     .option('--ip <address>', "an IP address; '*' selects the default quota")
 }
 
@@ -106,9 +95,7 @@ function list(world: () => DataWorld): Command {
       const all = await withCluster(here, given, listQuotas)
       const asked = Object.entries(givenEntity(given))
       const found = all.filter(({ entity }) =>
-        asked.every(([type, name]) =>
-          Object.entries(entity).some((own) => own[0] === type && own[1] === name),
-        ),
+        asked.every(([type, name]) => Object.entries(entity).some((own) => own[0] === type && own[1] === name)),
       )
       if (given.json === true) {
         for (const { entity, values } of found) {
@@ -169,9 +156,7 @@ function amountOf(option: QuotaOption, text: string): number | null {
   const amount = unit === 'bytes/s' ? amountIn('bytes', text) : Number(text)
   if (amount !== undefined && amount > 0) return amount
   const example = unit === 'bytes/s' ? '5MB' : '25'
-  throw usage(
-    `--${option}: "${text}" is not a valid ${name}; give an amount such as ${example}, or ${NONE}`,
-  )
+  throw usage(`--${option}: "${text}" is not a valid ${name}; give an amount such as ${example}, or ${NONE}`)
 }
 
 /** `user alice, each client id` */

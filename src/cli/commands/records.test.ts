@@ -15,10 +15,7 @@ let node: Chronik
 let run: RunCommand
 
 before(async () => {
-  const config = {
-    'group.initial.rebalance.delay.ms': '0',
-    'transaction.state.log.num.partitions': '1',
-  }
+  const config = { 'group.initial.rebalance.delay.ms': '0', 'transaction.state.log.num.partitions': '1' }
   node = await Chronik.start({ config })
   run = commandsFor(node.bootstrap)
 })
@@ -65,10 +62,7 @@ test('a file is named, or comes by standard input', async () => {
 })
 
 test("a spreadsheet's table becomes JSON with keys", async () => {
-  const file = Buffer.from(
-    'Stock\r\n\r\nsku;name;price\r\n7;Tee;1,50\r\n8;"Caf\xe9";2\r\n',
-    'latin1',
-  )
+  const file = Buffer.from('Stock\r\n\r\nsku;name;price\r\n7;Tee;1,50\r\n8;"Caf\xe9";2\r\n', 'latin1')
   const args = 'produce stock --csv --key-column sku'
   assert.match((await run(args, { file })).said, /line 5: this is not UTF-8.*"Café"/)
   const sent = await run(`${args} --encoding latin1`, { file })
@@ -110,10 +104,7 @@ test('the last records, several topics, patterns, and a format', async () => {
   assert.equal((await run('consume news-a -e --from latest')).out, '')
   assert.equal(sorted((await run('consume news-a -e --from earliest')).out).length, 5)
   const both = await run('consume news-a news-b -e --from -1')
-  assert.deepEqual(
-    [sorted(both.out), both.said],
-    [['3', '5', '8'], '3 records from news-a, news-b'],
-  )
+  assert.deepEqual([sorted(both.out), both.said], [['3', '5', '8'], '3 records from news-a, news-b'])
   assert.deepEqual(sorted((await run('consume -r news-.* -e --from -1')).out), ['3', '5', '8'])
   const group = await run('consume news-a news-b -e --group press')
   assert.equal(sorted(group.out).length, 8)
@@ -154,11 +145,7 @@ test('the oldest records are deleted, after asking', async () => {
   assert.equal((await run('topic trim stale --before end -y -p 0')).code, 0)
   assert.deepEqual(await left(), ['5'])
   for (const [before, code, said] of [
-    [
-      '20260102',
-      2,
-      /20260102 could be an offset or the time 2026-01-02 00:00:00 .*write offset:20260102 or time/,
-    ],
+    ['20260102', 2, /20260102 could be an offset or the time 2026-01-02 00:00:00 .*write offset:20260102 or time/],
     ['offset:20260102', 1, /stale has no offset 20260102 yet; --before end empties it/],
     ['offset:0', 0, /no records to delete/],
     ['2026-02-30', 2, /2026-02 has 28 days/],

@@ -33,16 +33,10 @@ before(async () => {
     }
     const run = commandsFor(node.bootstrap)
     return (args: string) =>
-      run(
-        args
-          .replace('KEY', path('key'))
-          .replace('OTHER', path('other'))
-          .replace('STORE', path('store')),
-        {
-          environment,
-          input: ['1\n2\n3\n'],
-        },
-      )
+      run(args.replace('KEY', path('key')).replace('OTHER', path('other')).replace('STORE', path('store')), {
+        environment,
+        input: ['1\n2\n3\n'],
+      })
   })
   atOld = old!
   atNew = fresh!
@@ -62,10 +56,7 @@ test('another cluster has what the first one had, and is refused what it has alr
   assert.equal((await atOld('backup --store STORE --once --key-file KEY')).code, 0)
 
   const early = await atNew('restore --store STORE --at 2020-01-01')
-  assert.deepEqual(
-    [early.code, /no complete backup cluster as of 2020/.test(early.said)],
-    [1, true],
-  )
+  assert.deepEqual([early.code, /no complete backup cluster as of 2020/.test(early.said)], [1, true])
   const shut = await atNew('restore --store STORE --key-file OTHER')
   assert.deepEqual([shut.code, /encrypted with a different one/.test(shut.said)], [1, true])
   const dry = await atNew('restore --store STORE --dry-run')
@@ -78,17 +69,11 @@ test('another cluster has what the first one had, and is refused what it has alr
 
   const restored = await atNew('restore --store STORE --key-file KEY')
   assert.equal(restored.code, 0, restored.said)
-  assert.match(
-    restored.out,
-    /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +1\n/,
-  )
+  assert.match(restored.out, /^topics +1, with 2 partitions\nrecords +\d+ bytes\ngroups +0\nusers +1\n/)
   const records = await atNew('consume orders --until-end')
   assert.deepEqual(records.out.trim().split('\n').toSorted(), ['1', '2', '3'])
   const again = await atNew('restore --store STORE --key-file KEY')
-  assert.deepEqual(
-    [again.code, /nothing was restored:\ntopic orders already exists/.test(again.said)],
-    [1, true],
-  )
+  assert.deepEqual([again.code, /nothing was restored:\ntopic orders already exists/.test(again.said)], [1, true])
   const renamed = await atNew(
     'restore --store STORE --topic orders --rename orders=copy --topic-config retention.ms=-1',
   )
@@ -96,11 +81,7 @@ test('another cluster has what the first one had, and is refused what it has alr
   assert.equal((await atNew('consume copy --until-end')).out.length, records.out.length)
   const twice = await atNew('restore --store STORE --topic orders --rename orders=copy')
   assert.match(twice.said, /topic copy already exists: .*--rename orders=copy-2\)/)
-  for (const wrong of [
-    '--rename orders',
-    '--topic-config chronik.restoring=false',
-    '--replication-factor 0',
-  ]) {
+  for (const wrong of ['--rename orders', '--topic-config chronik.restoring=false', '--replication-factor 0']) {
     assert.equal((await atNew(`restore --store STORE ${wrong}`)).code, 2, wrong)
   }
 })

@@ -14,13 +14,7 @@ import { bytesText, plural } from '../amounts.ts'
 import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup-copy.ts'
 import { type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup-options.ts'
 import { withOpenStore, withStore } from '../backup-store.ts'
-import {
-  type AccessOptions,
-  assignment,
-  collect,
-  withAccess,
-  withCluster,
-} from '../cluster-access.ts'
+import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../cluster-access.ts'
 import { abortedLines, planText, summaryText } from '../restore-report.ts'
 
 interface Given extends GivenCopy, AccessOptions {
@@ -47,25 +41,14 @@ Examples:
 export function command(world: () => BackupWorld = realBackupWorld): Command {
   return withCopy(withName(withStore(withAccess(new Command('restore')))))
     .description('Restores a backup into a running cluster.')
-    .option(
-      '--topic <name>',
-      'restore only this topic and its committed offsets; repeatable',
-      collect,
-    )
+    .option('--topic <name>', 'restore only this topic and its committed offsets; repeatable', collect)
     .option('--rename <old=new>', 'restore a topic under another name; repeatable', collect)
     .option(
       '--replication-factor <number>',
       'replication factor of all restored topics (default: as in the backup, adjusted to the number of nodes)',
     )
-    .option(
-      '--topic-config <name=value>',
-      'set this config on all restored topics; repeatable',
-      collect,
-    )
-    .option(
-      '--dry-run',
-      "print the plan, with each topic's replicas and retention, and change nothing",
-    )
+    .option('--topic-config <name=value>', 'set this config on all restored topics; repeatable', collect)
+    .option('--dry-run', "print the plan, with each topic's replicas and retention, and change nothing")
     .addHelpText('after', helpEnd)
     .action((given: Given) => run(world(), given))
 }
@@ -89,28 +72,19 @@ const introOf = ({ copy, clusterId, upToMs }: OpenBackup): string =>
 
 function choiceOf(given: Given): TopicChoice {
   const { topic: topics, rename = [], topicConfig = [], replicationFactor: factor } = given
-  const topicConfigs = Object.fromEntries(
-    topicConfig.map((one) => assignment(one, '--topic-config')),
-  )
+  const topicConfigs = Object.fromEntries(topicConfig.map((one) => assignment(one, '--topic-config')))
   const reserved = [RESTORING, RESTORED_FROM].find((name) => name in topicConfigs)
   if (reserved !== undefined) throw usage(`--topic-config: the restore sets ${reserved} itself`)
   const renames = new Map(rename.map((one) => assignment(one, '--rename')))
   if (renames.size < rename.length) throw usage('--rename: a topic can have only one new name')
-  const replicationFactor =
-    factor === undefined ? undefined : wholeNumber(factor, '--replication-factor', 1)
-  if ((replicationFactor ?? 0) > 0x7fff)
-    throw usage('--replication-factor: no cluster has so many nodes')
+  const replicationFactor = factor === undefined ? undefined : wholeNumber(factor, '--replication-factor', 1)
+  if ((replicationFactor ?? 0) > 0x7fff) throw usage('--replication-factor: no cluster has so many nodes')
   return { topics, renames, topicConfigs, replicationFactor }
 }
 
-async function restoreWith(
-  world: BackupWorld,
-  options: RestoreOptions,
-  isDryRun: boolean,
-): Promise<void> {
+async function restoreWith(world: BackupWorld, options: RestoreOptions, isDryRun: boolean): Promise<void> {
   // Loaded only by this command.
-  const { RestoreRun, RestoreEnded, RestoreIncomplete } =
-    await import('../../restore/restore-run.ts')
+  const { RestoreRun, RestoreEnded, RestoreIncomplete } = await import('../../restore/restore-run.ts')
   const { sealer, backup, topics } = options
   const restore = new RestoreRun(options)
   const off = world.onStop(() => restore.end())
@@ -157,12 +131,8 @@ function errorOf(failures: readonly RestoreFailure[], isDryRun: boolean): Error 
   const heading = isDryRun
     ? 'the restore would be incomplete:'
     : 'the restore is incomplete, and unfinished topics stay closed to producers and groups. Fix these errors and run it again:'
-  const message = [heading, ...failures.map(({ what, error }) => `${what}: ${error.message}`)].join(
-    '\n',
-  )
-  return failures.some(({ error }) => isDamagedCopy(error))
-    ? new DamagedCopy(message)
-    : new Failure(message)
+  const message = [heading, ...failures.map(({ what, error }) => `${what}: ${error.message}`)].join('\n')
+  return failures.some(({ error }) => isDamagedCopy(error)) ? new DamagedCopy(message) : new Failure(message)
 }
 
 /** For each requested topic that the backup lacks: the `--at` that still has it. */

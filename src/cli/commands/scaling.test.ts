@@ -49,14 +49,7 @@ const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
     ([, one]) => one.path === path && one.method === method,
   )!
   const headers = { 'content-type': 'application/json' }
-  const request = {
-    method,
-    path: url,
-    query,
-    headers,
-    remoteHost: '',
-    body: JSON.stringify(body) ?? '',
-  }
+  const request = { method, path: url, query, headers, remoteHost: '', body: JSON.stringify(body) ?? '' }
   const input = { query: queryOf(operation.query, request), body: bodyOf(operation.body, request) }
   const here = { admin: cluster.node(id).admin, timers: env.timers, scans: new Limiter(1) }
   const handle = handlers[name as keyof typeof handlers] as (...given: unknown[]) => unknown
@@ -111,13 +104,7 @@ const replicas = (): (readonly number[])[] =>
 const heldBy = (id: number): number => replicas().filter((ids) => ids.includes(id)).length
 
 test('a throttle is a rate with a unit, or off', () => {
-  assert.deepEqual(['50MB', '1.5G', '2MiB/s', '4000', 'off'].map(parseThrottle), [
-    50e6,
-    1.5e9,
-    2 ** 21,
-    4000,
-    null,
-  ])
+  assert.deepEqual(['50MB', '1.5G', '2MiB/s', '4000', 'off'].map(parseThrottle), [50e6, 1.5e9, 2 ** 21, 4000, null])
   for (const text of ['50', '0MB', '50Mb', '-1MB', 'fast', '']) {
     assert.throws(() => parseThrottle(text), /--throttle/)
   }
@@ -139,10 +126,7 @@ test('a dry run shows its plan, and fails if the ACLs would refuse the real run'
 })
 
 test('balance only plans, until it is told to execute', async () => {
-  assert.match(
-    await succeeds('balance'),
-    /5 -> 3 +5 -> 1[^]*copies 6 replicas[^]*nothing was changed/,
-  )
+  assert.match(await succeeds('balance'), /5 -> 3 +5 -> 1[^]*copies 6 replicas[^]*nothing was changed/)
   assert.equal(heldBy(5), 0)
   await succeeds('balance --execute')
   assert.deepEqual([1, 2, 3, 4, 5].map(heldBy), [3, 3, 3, 3, 3])
@@ -156,11 +140,7 @@ test('a throttled move shows how far it is and how long it will take', LONG, asy
   const client = cluster.client(env)
   const throttle = (rate: string | null): Promise<void> =>
     cluster.settle(
-      alterConfig(
-        client,
-        { type: 'broker', name: '' },
-        { 'chronik.reassignment.max.bytes.per.second': rate },
-      ),
+      alterConfig(client, { type: 'broker', name: '' }, { 'chronik.reassignment.max.bytes.per.second': rate }),
     )
   await throttle('200000')
   await fails('reassign big 0 --to 2 --wait-seconds 5', /1 partition moving, .*B to copy/)
@@ -198,27 +178,23 @@ test('a move to a node that is down is shown as blocked and stalled, and can be 
   await cluster.boot(5)
 })
 
-test(
-  'the controller replaces the replicas of a dead node, and balances when it is back',
-  LONG,
-  async () => {
-    assert.ok(heldBy(5) > 0)
-    cluster.kill(5)
-    const configs = {
-      'chronik.dead.node.replace.after.ms': '10000',
-      'chronik.balance.enable': 'true',
-      'chronik.balance.interval.ms': '1000',
-    }
-    const client = cluster.client(env)
-    await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, configs))
-    await cluster.until('node 5 holds nothing', () => heldBy(5) === 0, 20_000)
-    await cluster.boot(5)
-    await cluster.until('balanced', () => [1, 2, 3, 4, 5].every((id) => heldBy(id) === 3), 20_000)
-    const off = { 'chronik.balance.enable': null }
-    await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, off))
-    client.close()
-  },
-)
+test('the controller replaces the replicas of a dead node, and balances when it is back', LONG, async () => {
+  assert.ok(heldBy(5) > 0)
+  cluster.kill(5)
+  const configs = {
+    'chronik.dead.node.replace.after.ms': '10000',
+    'chronik.balance.enable': 'true',
+    'chronik.balance.interval.ms': '1000',
+  }
+  const client = cluster.client(env)
+  await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, configs))
+  await cluster.until('node 5 holds nothing', () => heldBy(5) === 0, 20_000)
+  await cluster.boot(5)
+  await cluster.until('balanced', () => [1, 2, 3, 4, 5].every((id) => heldBy(id) === 3), 20_000)
+  const off = { 'chronik.balance.enable': null }
+  await cluster.settle(alterConfig(client, { type: 'broker', name: '' }, off))
+  client.close()
+})
 
 test('a removal is previewed, confirmed, undone, and repeated through the node that leaves', async () => {
   await fails('remove 9 --yes', /there is no node 9; the cluster has 1, 2, 3, 4, 5/)
@@ -240,14 +216,8 @@ test('a removal waits for the election after the controller has died', async () 
   const dead = cluster.node(1).admin.view().controller.leader!
   const asked = cluster.up.find((id) => id !== dead)!
   cluster.kill(dead)
-  await cluster.until(
-    'no controller',
-    () => cluster.node(asked).admin.view().controller.leader === null,
-  )
-  assert.match(
-    await succeeds(`remove ${dead} --dry-run`, `node-${asked}:6092`),
-    /is down and holds/,
-  )
+  await cluster.until('no controller', () => cluster.node(asked).admin.view().controller.leader === null)
+  assert.match(await succeeds(`remove ${dead} --dry-run`, `node-${asked}:6092`), /is down and holds/)
   await cluster.boot(dead)
 })
 
@@ -274,15 +244,8 @@ test('refusals name only the topics that the caller may describe', async (t) => 
     await fails('remove 4 --yes', named)
     hiddenTopic = 'payroll'
     await fails('remove 4 --yes', unnamed)
-    const request = {
-      method: 'POST',
-      path: `${API_PATH}/cluster/remove`,
-      body: { node: 4 },
-    } as Parameters<CallHttp>[1]
-    assert.match(
-      (await cluster.settle(callHttp({ host: 'node-1', port: 6092 }, request))).body,
-      unnamed,
-    )
+    const request = { method: 'POST', path: `${API_PATH}/cluster/remove`, body: { node: 4 } } as Parameters<CallHttp>[1]
+    assert.match((await cluster.settle(callHttp({ host: 'node-1', port: 6092 }, request))).body, unnamed)
     hiddenTopic = undefined
   }
   await cluster.create('payroll', { replicas: 4 })
@@ -318,38 +281,25 @@ test('the replication factor changes, and limits the removal of a dead node', LO
   assert.match(await succeeds('wait'), /3 nodes up/)
 })
 
-test(
-  'the shards of a machine hold one replica of a partition, and are removed together',
-  LONG,
-  async () => {
-    cluster.options.set(7, { machine: '6' })
-    await cluster.join(6, 7)
-    assert.match(
-      (await shell.run('topic alter orders -r 5')).said,
-      /need 5 machines, and 4 machines/,
-    )
-    await shell.out('topic alter orders --replication-factor 4')
-    assert.equal(heldBy(6) + heldBy(7), 5)
-    await fails('remove 6 --yes', /remove 6 --machine/)
-    await fails('remove 7 --machine --yes', /node 7 is a shard of machine 6/)
-    await fails(
-      'remove 6 --machine --yes',
-      /Machine 6 can't be removed: 3 machines would remain.*Add a machine/,
-    )
-    assert.doesNotMatch(await succeeds('status'), /leaving/)
-    await shell.out('topic alter orders --replication-factor 3')
-    await succeeds('balance --execute')
-    assert.ok(replicas().every((ids) => !ids.includes(6) || !ids.includes(7)))
-    cluster.options.set(8, { machine: '6' })
-    await cluster.join(8)
-    assert.match(await succeeds('remove 8 --yes'), /node 8 is removed; keep machine 6 running/)
-    await succeeds('remove 6 --machine --yes --no-wait')
-    await succeeds('remove 6 --machine --undo')
-    assert.doesNotMatch(await succeeds('status'), /leaving/)
-    assert.match(
-      await succeeds('remove 6 --machine --yes'),
-      /Machine 6 is up[^]*machine 6 is removed/,
-    )
-    assert.match(await succeeds('wait'), /3 nodes up/)
-  },
-)
+test('the shards of a machine hold one replica of a partition, and are removed together', LONG, async () => {
+  cluster.options.set(7, { machine: '6' })
+  await cluster.join(6, 7)
+  assert.match((await shell.run('topic alter orders -r 5')).said, /need 5 machines, and 4 machines/)
+  await shell.out('topic alter orders --replication-factor 4')
+  assert.equal(heldBy(6) + heldBy(7), 5)
+  await fails('remove 6 --yes', /remove 6 --machine/)
+  await fails('remove 7 --machine --yes', /node 7 is a shard of machine 6/)
+  await fails('remove 6 --machine --yes', /Machine 6 can't be removed: 3 machines would remain.*Add a machine/)
+  assert.doesNotMatch(await succeeds('status'), /leaving/)
+  await shell.out('topic alter orders --replication-factor 3')
+  await succeeds('balance --execute')
+  assert.ok(replicas().every((ids) => !ids.includes(6) || !ids.includes(7)))
+  cluster.options.set(8, { machine: '6' })
+  await cluster.join(8)
+  assert.match(await succeeds('remove 8 --yes'), /node 8 is removed; keep machine 6 running/)
+  await succeeds('remove 6 --machine --yes --no-wait')
+  await succeeds('remove 6 --machine --undo')
+  assert.doesNotMatch(await succeeds('status'), /leaving/)
+  assert.match(await succeeds('remove 6 --machine --yes'), /Machine 6 is up[^]*machine 6 is removed/)
+  assert.match(await succeeds('wait'), /3 nodes up/)
+})

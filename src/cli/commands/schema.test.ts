@@ -6,8 +6,7 @@ import { hostPort } from '../../base/hosts.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { commandsFor, type Run } from '../testing/run-command.ts'
 
-const record = (name: string, ...fields: object[]): string =>
-  JSON.stringify({ type: 'record', name, fields })
+const record = (name: string, ...fields: object[]): string => JSON.stringify({ type: 'record', name, fields })
 const ITEM = { name: 'item', type: 'string' }
 
 let nodes: readonly [Chronik, Chronik]
@@ -44,10 +43,7 @@ test('schemas are registered, checked, shown and deleted', async () => {
   assert.equal((await schema(0, 'show --id 2')).out, `${second}\n`)
 
   assert.equal((await schema(0, 'delete a/b --schema-version 1')).code, 2)
-  assert.match(
-    (await schema(0, 'delete a/b --schema-version 1 --yes')).said,
-    /1 version soft-deleted/,
-  )
+  assert.match((await schema(0, 'delete a/b --schema-version 1 --yes')).said, /1 version soft-deleted/)
   assert.equal((await schema(0, 'delete a/b --yes --permanent')).code, 1, 'cart references it')
   await schema(0, 'register gone -', record('Gone'))
   assert.match((await schema(0, 'delete gone --yes --permanent')).said, /permanently deleted/)
@@ -55,8 +51,7 @@ test('schemas are registered, checked, shown and deleted', async () => {
 })
 
 test('an import keeps ids and deletions, can be repeated, and refuses conflicts before it begins', async () => {
-  const from = (node: 0 | 1) =>
-    `import --from http://${hostPort(nodes[node].http!)}/schema-registry`
+  const from = (node: 0 | 1) => `import --from http://${hostPort(nodes[node].http!)}/schema-registry`
   assert.match((await schema(1, `${from(0)} --dry-run`)).said, /would import 3 versions/)
   assert.deepEqual(await listed(1), [])
   assert.match((await schema(1, `${from(0)} --keep-import-mode`)).said, /imported 3 versions/)

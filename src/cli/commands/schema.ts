@@ -45,8 +45,7 @@ export function command(world: () => SchemaWorld = realAdminWorld): Command {
   return schema
 }
 
-const printJson = ({ output }: SchemaWorld, value: unknown): Promise<void> =>
-  output.write(`${JSON.stringify(value)}\n`)
+const printJson = ({ output }: SchemaWorld, value: unknown): Promise<void> => output.write(`${JSON.stringify(value)}\n`)
 
 function list(getWorld: () => SchemaWorld): Command {
   return new Command('list')
@@ -66,13 +65,7 @@ function list(getWorld: () => SchemaWorld): Command {
       }))
       if (given.json === true) return printJson(world, rows)
       if (rows.length === 0) return world.say('no subjects')
-      const cells = rows.map((one) => [
-        one.subject,
-        one.version,
-        one.id,
-        one.type,
-        one.deleted ? 'deleted' : '',
-      ])
+      const cells = rows.map((one) => [one.subject, one.version, one.id, one.type, one.deleted ? 'deleted' : ''])
       await world.output.write(textTable(['SUBJECT', 'VERSION', 'ID', 'TYPE', ''], cells))
     })
 }
@@ -83,25 +76,16 @@ async function latestVersions(registry: RegistryClient, query: string): Promise<
   const all: VersionJson[] = []
   for (;;) {
     const filter = `subjectPrefix=${subjectSegment(':*:')}&latestOnly=true&${query}`
-    const page = await registry.get<VersionJson[]>(
-      `/schemas?${filter}&offset=${all.length}&limit=${limit}`,
-    )
+    const page = await registry.get<VersionJson[]>(`/schemas?${filter}&offset=${all.length}&limit=${limit}`)
     all.push(...page.map((one) => ({ ...one, schema: '' })))
     if (page.length < limit) return all
   }
 }
 
-async function versionsOf(
-  registry: RegistryClient,
-  subject: string,
-  query: string,
-): Promise<VersionJson[]> {
-  const numbers = await registry.get<number[]>(
-    `/subjects/${subjectSegment(subject)}/versions?${query}`,
-  )
+async function versionsOf(registry: RegistryClient, subject: string, query: string): Promise<VersionJson[]> {
+  const numbers = await registry.get<number[]>(`/subjects/${subjectSegment(subject)}/versions?${query}`)
   const versions: VersionJson[] = []
-  for (const version of numbers)
-    versions.push(await registry.version(subject, version, `?${query}`))
+  for (const version of numbers) versions.push(await registry.version(subject, version, `?${query}`))
   return versions
 }
 
@@ -109,41 +93,31 @@ function show(getWorld: () => SchemaWorld): Command {
   return new Command('show')
     .description('Prints a schema, by subject or by id.')
     .argument('[subject]', 'the subject')
-    .option(
-      '--schema-version <version>',
-      'the version, also a soft-deleted one (default: the latest)',
-    )
+    .option('--schema-version <version>', 'the version, also a soft-deleted one (default: the latest)')
     .option('--id <id>', 'the schema with this id, instead of a subject')
-    .action(
-      async (
-        subject: string | undefined,
-        given: Given & { schemaVersion?: string; id?: string },
-      ) => {
-        if ((subject === undefined) === (given.id === undefined))
-          throw usage('give either a subject or --id')
-        if (given.id !== undefined && given.schemaVersion !== undefined)
-          throw usage('--schema-version needs a subject')
-        const world = getWorld()
-        const registry = await RegistryClient.open(world, given)
-        let found: SchemaJson
-        if (subject === undefined) {
-          found = await registry.get(`/schemas/ids/${wholeNumber(given.id!, '--id', 1)}`)
-        } else if (given.schemaVersion === undefined) {
-          found = await registry.version(subject, 'latest')
-        } else {
-          found = await registry.version(
-            subject,
-            wholeNumber(given.schemaVersion, '--schema-version', 1),
-            '?deleted=true',
-          )
-        }
-        if (given.json === true) return printJson(world, found)
-        for (const { name, subject: other, version } of found.references ?? []) {
-          world.say(`references ${name}: ${other} version ${version}`)
-        }
-        await world.output.write(`${found.schema.trimEnd()}\n`)
-      },
-    )
+    .action(async (subject: string | undefined, given: Given & { schemaVersion?: string; id?: string }) => {
+      if ((subject === undefined) === (given.id === undefined)) throw usage('give either a subject or --id')
+      if (given.id !== undefined && given.schemaVersion !== undefined) throw usage('--schema-version needs a subject')
+      const world = getWorld()
+      const registry = await RegistryClient.open(world, given)
+      let found: SchemaJson
+      if (subject === undefined) {
+        found = await registry.get(`/schemas/ids/${wholeNumber(given.id!, '--id', 1)}`)
+      } else if (given.schemaVersion === undefined) {
+        found = await registry.version(subject, 'latest')
+      } else {
+        found = await registry.version(
+          subject,
+          wholeNumber(given.schemaVersion, '--schema-version', 1),
+          '?deleted=true',
+        )
+      }
+      if (given.json === true) return printJson(world, found)
+      for (const { name, subject: other, version } of found.references ?? []) {
+        world.say(`references ${name}: ${other} version ${version}`)
+      }
+      await world.output.write(`${found.schema.trimEnd()}\n`)
+    })
 }
 
 function register(getWorld: () => SchemaWorld): Command {
@@ -201,18 +175,12 @@ function remove(getWorld: () => SchemaWorld): Command {
     .action(async (subject: string, given: DeleteGiven, running: Command) => {
       const world = getWorld()
       const version =
-        given.schemaVersion === undefined
-          ? undefined
-          : wholeNumber(given.schemaVersion, '--schema-version', 1)
+        given.schemaVersion === undefined ? undefined : wholeNumber(given.schemaVersion, '--schema-version', 1)
       const registry = await RegistryClient.open(world, given)
       const permanent = given.permanent === true
       if (given.yes !== true) {
-        const what =
-          version === undefined ? `all versions of ${subject}` : `version ${version} of ${subject}`
-        await confirm(world, {
-          question: `${permanent ? 'Permanently delete' : 'Delete'} ${what}?`,
-          command: running,
-        })
+        const what = version === undefined ? `all versions of ${subject}` : `version ${version} of ${subject}`
+        await confirm(world, { question: `${permanent ? 'Permanently delete' : 'Delete'} ${what}?`, command: running })
       }
       const path = `/subjects/${subjectSegment(subject)}${version === undefined ? '' : `/versions/${version}`}`
       const deleted = await (permanent
@@ -227,15 +195,11 @@ function remove(getWorld: () => SchemaWorld): Command {
 }
 
 /** The API deletes permanently only what is soft-deleted. */
-async function deletePermanently(
-  registry: RegistryClient,
-  path: string,
-): Promise<number | number[]> {
+async function deletePermanently(registry: RegistryClient, path: string): Promise<number | number[]> {
   try {
     await registry.send('DELETE', path)
   } catch (error) {
-    const isDone =
-      error instanceof RegistryRefusal && ALREADY_SOFT_DELETED.includes(error.errorCode)
+    const isDone = error instanceof RegistryRefusal && ALREADY_SOFT_DELETED.includes(error.errorCode)
     if (!isDone) throw error
   }
   return registry.send('DELETE', `${path}?permanent=true`)

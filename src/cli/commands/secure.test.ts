@@ -24,17 +24,12 @@ async function secure(line: string): Promise<string> {
   const printed: string[] = []
   const world = { workingDirectory: folder, print: (text: string) => printed.push(text) }
   const load = () => Promise.resolve({ command: () => command(() => world) })
-  const code = await runProgram(
-    ['secure', ...line.split(' ')],
-    [{ name: 'secure', summary: '', load }],
-  )
+  const code = await runProgram(['secure', ...line.split(' ')], [{ name: 'secure', summary: '', load }])
   return code === 0 ? printed.join('\n') : `exit code ${code}`
 }
 
 test('each node of a new cluster gets its configuration, its certificate and what all share', async () => {
-  const said = await secure(
-    'init --node 10.0.0.1,kafka.example --node ::1:2 --node c.example --target /etc/chronik',
-  )
+  const said = await secure('init --node 10.0.0.1,kafka.example --node ::1:2 --node c.example --target /etc/chronik')
   assert.match(said, /for 3 nodes[^]*chronik start --config \/etc\/chronik\/chronik\.toml/)
   assert.equal(statSync(join(folder, 'secure', 'authority.key')).mode & 0o777, 0o600)
   const config = textOf('node-1/chronik.toml')
@@ -53,17 +48,8 @@ test('each node of a new cluster gets its configuration, its certificate and wha
   assert.equal(textOf('node-1/secret'), textOf('node-3/secret'))
   assert.equal(textOf('node-1/first-user'), textOf('node-2/first-user'))
   const { name, hosts } = issuedTo(textOf('node-1/node.pem'))
-  assert.deepEqual(
-    [name, ...hosts],
-    ['node-1', '10.0.0.1', 'kafka.example', 'localhost', '127.0.0.1'],
-  )
-  for (const line of [
-    'init',
-    'init --node a:1',
-    'init --dir b --node a --node A',
-    'client node-7',
-    'client admin',
-  ]) {
+  assert.deepEqual([name, ...hosts], ['node-1', '10.0.0.1', 'kafka.example', 'localhost', '127.0.0.1'])
+  for (const line of ['init', 'init --node a:1', 'init --dir b --node a --node A', 'client node-7', 'client admin']) {
     assert.equal(await secure(line), 'exit code 2', line)
   }
   assert.match(textOf('admin.properties'), /password=/)
@@ -132,14 +118,8 @@ test('a client with a certificate gets in, also after all were renewed', async (
 test('one more node gets the ports, paths and secrets of the others, and joins them', async () => {
   const file = (name: string): string => readFileSync(join(folder, 'grown', name), 'utf8')
   await secure('init --dir grown --node a.example --kafka-port 9093 --target /etc/chronik')
-  assert.match(
-    await secure('node 10.0.0.2 --dir grown'),
-    /node-1 was standalone[^]*node-2 to \/etc\/chronik/,
-  )
-  assert.match(
-    file('node-1/chronik.toml'),
-    /^raft = "0.0.0.0:9192"\nadvertised.raft = "a.example:9192"$/m,
-  )
+  assert.match(await secure('node 10.0.0.2 --dir grown'), /node-1 was standalone[^]*node-2 to \/etc\/chronik/)
+  assert.match(file('node-1/chronik.toml'), /^raft = "0.0.0.0:9192"\nadvertised.raft = "a.example:9192"$/m)
   assert.doesNotMatch(await secure('node c.example,kafka.example --dir grown'), /standalone/)
   const config = file('node-3/chronik.toml')
   assert.match(config, /^join = \["a.example:9192","10.0.0.2:9192"\]$/m)
@@ -149,10 +129,7 @@ test('one more node gets the ports, paths and secrets of the others, and joins t
   for (const name of ['secret', 'first-user', 'http-token', 'authority.pem']) {
     assert.equal(file(`node-3/${name}`), file(`node-1/${name}`))
   }
-  assert.deepEqual(issuedTo(file('node-3/node.pem')).hosts.slice(0, 2), [
-    'c.example',
-    'kafka.example',
-  ])
+  assert.deepEqual(issuedTo(file('node-3/node.pem')).hosts.slice(0, 2), ['c.example', 'kafka.example'])
   assert.equal(await secure('node 10.0.0.2 --dir grown'), 'exit code 2')
   assert.equal(await secure('node 127.0.0.2 --dir grown'), 'exit code 2')
   assert.equal(await secure('node 10.0.0.9 --dir nowhere'), 'exit code 1')

@@ -73,34 +73,21 @@ export function command(world: () => SecureWorld = realSecureWorld): Command {
   const init = withDirectory(new Command('init'))
     .description('Creates a CA, certificates, secrets and configuration for a secured cluster.')
     .option('--node <host,...>', 'address of a node; repeat it for each node', collect)
-    .option(
-      '--target <path>',
-      "where a node's directory will be installed (default: where it is created)",
-    )
+    .option('--target <path>', "where a node's directory will be installed (default: where it is created)")
     .option(
       '--data-dir <path>',
       `data directory of each node (default: inside the node's directory; with --target, ${INSTALLED_DATA})`,
     )
     .option('--kafka-port <port>', 'port for Kafka clients', String(PORTS.kafka))
     .option('--raft-port <port>', 'port for traffic between nodes (Raft)', String(PORTS.raft))
-    .option(
-      '--http-port <port>',
-      'port for the HTTP API, the console and metrics',
-      String(PORTS.http),
-    )
-    .option(
-      '--secret-file <path>',
-      'file with the secret of an existing cluster (default: a new secret)',
-    )
+    .option('--http-port <port>', 'port for the HTTP API, the console and metrics', String(PORTS.http))
+    .option('--secret-file <path>', 'file with the secret of an existing cluster (default: a new secret)')
     .addHelpText('after', initHelp)
     .action((given: InitOptions) => makeCluster(given, world()))
   const node = withDirectory(new Command('node'))
     .description('Creates the certificate and configuration of one more node.')
     .argument('<hosts>')
-    .option(
-      '--raft-port <port>',
-      `port for traffic between nodes (default: that of the other nodes, or ${PORTS.raft})`,
-    )
+    .option('--raft-port <port>', `port for traffic between nodes (default: that of the other nodes, or ${PORTS.raft})`)
     .addHelpText('after', nodeHelp)
     .action((hosts: string, given: NodeOptions) => makeNode(hosts, given, world()))
   const client = withDirectory(new Command('client'))
@@ -220,19 +207,13 @@ async function makeNode(text: string, given: NodeOptions, world: SecureWorld): P
   )
 }
 
-async function makeClient(
-  name: string,
-  given: DirectoryOptions,
-  world: SecureWorld,
-): Promise<void> {
+async function makeClient(name: string, given: DirectoryOptions, world: SecureWorld): Promise<void> {
   const days = daysOf(given)
   checkClient(name)
   const path = absolutePath(given.dir, world)
   const directory = await SecureDirectory.open(path)
   if ((await directory.clients()).includes(name)) {
-    throw usage(
-      `${name} already has a certificate; "chronik secure renew --dir ${shellWord(path)}" renews it`,
-    )
+    throw usage(`${name} already has a certificate; "chronik secure renew --dir ${shellWord(path)}" renews it`)
   }
   if (await directory.has(`${name}.properties`)) {
     throw usage(`${name} authenticates with the password in ${name}.properties; give another name`)
@@ -280,8 +261,7 @@ function portsOf(given: InitOptions): typeof PORTS {
   const portOf = (flag: string, text: string): number => {
     const port = portIn(flag, text)
     const other = flags.get(port)
-    if (other !== undefined)
-      throw usage(`${other} and ${flag} are both ${port}; each needs its own port`)
+    if (other !== undefined) throw usage(`${other} and ${flag} are both ${port}; each needs its own port`)
     flags.set(port, flag)
     return port
   }
@@ -300,9 +280,7 @@ const secretWorld = (world: SecureWorld): SecretWorld => ({
 
 function checkClient(name: string): void {
   if (/^[\w.-]{1,64}$/.test(name) && !/^(\.+|authority|node-\d+)$/.test(name)) return
-  throw usage(
-    `${name} is a reserved name, is too long or has invalid characters; use letters, digits, . _ -`,
-  )
+  throw usage(`${name} is a reserved name, is too long or has invalid characters; use letters, digits, . _ -`)
 }
 
 function hostsIn(text: string, place: string): readonly string[] {
@@ -313,9 +291,7 @@ function hostsIn(text: string, place: string): readonly string[] {
   // An IPv6 address has at least two colons.
   const wrong = hosts.find((host) => !/^([\w.*-]+|[\da-f]*:[\da-f:.]*:[\da-f:.]*)$/i.test(host))
   if (wrong !== undefined) {
-    throw usage(
-      `${place}: ${wrong} is not a valid host; give host names or IP addresses without ports`,
-    )
+    throw usage(`${place}: ${wrong} is not a valid host; give host names or IP addresses without ports`)
   }
   if (hosts.length === 0) throw usage(`${place}: names no host`)
   return hosts

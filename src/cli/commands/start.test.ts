@@ -41,8 +41,7 @@ class FakeWorld implements StartWorld {
   onStarted: () => void = () => this.signal('SIGTERM')
   #listener: ((signal: string) => void) | undefined
 
-  readonly makeEnv: StartWorld['makeEnv'] = async (log) =>
-    nodeEnv({ log: { ...log, write: () => {} } })
+  readonly makeEnv: StartWorld['makeEnv'] = async (log) => nodeEnv({ log: { ...log, write: () => {} } })
   readonly readSecret = readSecretFile
   readonly print = (text: string): void => void this.printed.push(text)
   readonly say = (text: string): void => void this.said.push(text)
@@ -78,10 +77,7 @@ class FakeWorld implements StartWorld {
     setImmediate(() => this.onStarted())
     return {
       nodeId: options.nodeId ?? 1,
-      listeners: options.listeners.map(({ host, port, ...listener }) => ({
-        ...listener,
-        advertised: { host, port },
-      })),
+      listeners: options.listeners.map(({ host, port, ...listener }) => ({ ...listener, advertised: { host, port } })),
       http: options.http,
       stop: () => sleep(this.stopMs),
     }
@@ -93,9 +89,7 @@ async function run(world: FakeWorld, ...args: string[]): Promise<{ code: number;
   const write = process.stderr.write.bind(process.stderr)
   process.stderr.write = ((text: string) => errors.push(text) > 0) as typeof process.stderr.write
   try {
-    const table = [
-      { name: 'start', summary: '', load: async () => ({ command: () => startCommand(world) }) },
-    ]
+    const table = [{ name: 'start', summary: '', load: async () => ({ command: () => startCommand(world) }) }]
     const code = await runProgram(['start', ...args], table)
     return { code, errors: errors.join('') }
   } finally {
@@ -106,15 +100,7 @@ async function run(world: FakeWorld, ...args: string[]): Promise<{ code: number;
 describe('starting', () => {
   test('says where it listens and where the data is', async () => {
     const world = new FakeWorld()
-    const { code } = await run(
-      world,
-      '--data-dir',
-      'fresh',
-      '--kafka',
-      '127.0.0.1:21401',
-      '--http',
-      'off',
-    )
+    const { code } = await run(world, '--data-dir', 'fresh', '--kafka', '127.0.0.1:21401', '--http', 'off')
     assert.equal(code, 0)
     assert.equal(world.options?.dataDir, join(folder, 'fresh'))
     const [text = ''] = world.printed
@@ -156,10 +142,7 @@ describe('starting', () => {
     const { code, errors } = await run(world, '--config', 'server.properties')
     assert.deepEqual([code, world.options], [1, undefined])
     assert.match(errors, /kafkas holds Apache Kafka data.*--data-dir.*coming-from-kafka\.md/)
-    assert.match(
-      world.said[0] ?? '',
-      /server\.properties: ignored num\.io\.threads: a node uses one event loop/,
-    )
+    assert.match(world.said[0] ?? '', /server\.properties: ignored num\.io\.threads: a node uses one event loop/)
     // One that was begun there before goes on.
     writeFileSync(join(folder, 'kafkas', 'chronik.json'), '{}')
     assert.equal((await run(world, '--config', 'server.properties')).code, 0)
@@ -202,10 +185,7 @@ describe('a member of a cluster', () => {
     assert.deepEqual(world.options?.cluster?.raft, { host: '127.0.0.1', port: 9192 })
     assert.equal(world.options?.cluster?.peers?.length, 3)
     assert.equal(world.options?.rack, 'a')
-    assert.match(
-      world.printed[0] ?? '',
-      /Raft +127\.0\.0\.1:9192 \(founded by the nodes 1, 2, 3\)\n/,
-    )
+    assert.match(world.printed[0] ?? '', /Raft +127\.0\.0\.1:9192 \(founded by the nodes 1, 2, 3\)\n/)
     assert.deepEqual(world.said, ['stopping (SIGTERM) …', 'stopped'])
   })
 
@@ -278,20 +258,11 @@ describe('wrong use ends with 2 and says what is wrong', () => {
 
 describe('what keeps a node from starting ends with 1 and says what to do', () => {
   const used = (port: number) =>
-    new NetError(
-      'EADDRINUSE',
-      `listen on 127.0.0.1:${port}: listen EADDRINUSE: address already in use`,
-    )
+    new NetError('EADDRINUSE', `listen on 127.0.0.1:${port}: listen EADDRINUSE: address already in use`)
   const cases: readonly (readonly [Error, RegExp])[] = [
     [used(9092), /127\.0\.0\.1:9092 is in use by another program; stop that program, or .*--kafka/],
-    [
-      used(6092),
-      /127\.0\.0\.1:6092 is in use by another program; stop that program, or .*--http off/,
-    ],
-    [
-      new DiskError('LOCKED', 'lock', '/d/lock', 'held by process 7'),
-      /in use, held by process 7; stop that/,
-    ],
+    [used(6092), /127\.0\.0\.1:6092 is in use by another program; stop that program, or .*--http off/],
+    [new DiskError('LOCKED', 'lock', '/d/lock', 'held by process 7'), /in use, held by process 7; stop that/],
     [new DiskError('EACCES', 'makeDirectory', '/d', ''), /may not write to \/d/],
     [new Error('a defect'), /unexpected failure[^]*a defect\n {4}at /],
   ]
@@ -326,10 +297,7 @@ describe('in a container, people are told what to give to its engine', () => {
     world.failure = new DiskError('EACCES', 'makeDirectory', '/d', '')
     const { code, errors } = await run(world)
     assert.equal(code, 1)
-    assert.match(
-      errors,
-      /user 1000 may not write to \/d: give the volume to this user \(chown 1000 /,
-    )
+    assert.match(errors, /user 1000 may not write to \/d: give the volume to this user \(chown 1000 /)
   })
 })
 

@@ -92,10 +92,7 @@ export function command(): Command {
 export function startCommand(world: StartWorld): Command {
   const command = new Command('start')
     .description('Runs a node until Ctrl-C or SIGTERM.')
-    .option(
-      '--config <file>',
-      `configuration file, TOML or Kafka's server.properties (${CONFIG_ENVIRONMENT})`,
-    )
+    .option('--config <file>', `configuration file, TOML or Kafka's server.properties (${CONFIG_ENVIRONMENT})`)
   for (const { flag, definition, environment } of settings) {
     if (flag === undefined) continue
     const fallback = definition.defaultText === '' ? '' : `default ${definition.defaultText}; `
@@ -103,16 +100,9 @@ export function startCommand(world: StartWorld): Command {
     command.addOption(new Option(`${flag.name} ${flag.value}`, text).argParser(collect))
   }
   return command
-    .addOption(
-      new Option('--set <name=value>', 'set any config from docs/configuration.md').argParser(
-        collect,
-      ),
-    )
+    .addOption(new Option('--set <name=value>', 'set any config from docs/configuration.md').argParser(collect))
     .option('--hints', 'print example commands for several clients')
-    .option(
-      '--stop-with-stdin',
-      'stop when standard input closes, for example when the parent process exits',
-    )
+    .option('--stop-with-stdin', 'stop when standard input closes, for example when the parent process exits')
     .option('--reset', 'delete all data of the node first; asks for confirmation')
     .option('--yes', 'with --reset: do not ask for confirmation')
     .addOption(new Option('--as-shard <index>').hideHelp())
@@ -127,8 +117,7 @@ function collect(value: string, before: readonly string[] | undefined): readonly
 }
 
 async function start(given: Given, world: StartWorld): Promise<void> {
-  if (given.asShard !== undefined)
-    return (await import('../shards/run-shard.ts')).runShard(world.signals)
+  if (given.asShard !== undefined) return (await import('../shards/run-shard.ts')).runShard(world.signals)
   if (given.yes === true && given.reset !== true) throw usage('--yes needs --reset')
   const options = await readOptions(given, world)
   const env = await world.makeEnv(options.log)
@@ -153,9 +142,7 @@ async function start(given: Given, world: StartWorld): Promise<void> {
     const facts = { ...node, dataDir, cluster, kept, httpsOnly }
     world.print(banner({ ...facts, hints: given.hints === true }))
     // The process stays: a supervisor would restart it, and with --join it would then join again.
-    void node.removed?.then(() =>
-      world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`),
-    )
+    void node.removed?.then(() => world.say(`node ${node.nodeId} was removed from its cluster and can be switched off`))
     return node
   }).finally(() => {
     off?.()
@@ -181,12 +168,7 @@ async function startNodes(
 }
 
 /** Whether the directory holds data, after a reset where that was asked for. */
-async function prepare(
-  given: Given,
-  { dataDir }: NodeOptions,
-  { disk }: Env,
-  world: StartWorld,
-): Promise<boolean> {
+async function prepare(given: Given, { dataDir }: NodeOptions, { disk }: Env, world: StartWorld): Promise<boolean> {
   if (given.reset === true) await resetData(dataDir, disk, { ...world, sure: given.yes === true })
   return holdsData(dataDir, disk)
 }
@@ -219,17 +201,10 @@ async function readOptions(given: Given, world: StartWorld): Promise<NodeOptions
     ...options,
     dataDir: absolutePath(dataDir, world),
     config: withAbsolutePaths(options.config, world),
-    chaosReportsDir:
-      chaosReportsDir === undefined ? undefined : absolutePath(chaosReportsDir, world),
-    httpToken:
-      httpTokenFile === undefined
-        ? undefined
-        : await readSecret(httpTokenFile, HTTP_TOKEN, secrets),
+    chaosReportsDir: chaosReportsDir === undefined ? undefined : absolutePath(chaosReportsDir, world),
+    httpToken: httpTokenFile === undefined ? undefined : await readSecret(httpTokenFile, HTTP_TOKEN, secrets),
     firstUser: firstUserFile === undefined ? undefined : await readUser(firstUserFile, secrets),
-    cluster:
-      cluster === undefined
-        ? undefined
-        : await clusterOptions(nodeId, cluster, secrets, isSecured(options)),
+    cluster: cluster === undefined ? undefined : await clusterOptions(nodeId, cluster, secrets, isSecured(options)),
   }
 }
 
@@ -239,10 +214,7 @@ function isSecured({ listeners, config }: Pick<StartOptions, 'listeners' | 'conf
   return hasAcls || listeners.some((listener) => !isOpen(listener, texts))
 }
 
-function withAbsolutePaths(
-  config: NodeOptions['config'],
-  world: StartWorld,
-): NodeOptions['config'] {
+function withAbsolutePaths(config: NodeOptions['config'], world: StartWorld): NodeOptions['config'] {
   return Object.fromEntries(
     Object.entries(config).map(([name, text]) => {
       const isPath = text !== '' && isSecurityPath(name)
@@ -263,9 +235,7 @@ function both(one: Signals, other: Signals): Signals {
 function warnOfOpenListeners(options: NodeOptions, world: StartWorld): void {
   const { http, httpApi, httpToken, listeners } = options
   const config = new Map(Object.entries(options.config))
-  const open: Address[] = listeners.filter(
-    (listener) => isOpen(listener, config) && !isLoopback(listener.host),
-  )
+  const open: Address[] = listeners.filter((listener) => isOpen(listener, config) && !isLoopback(listener.host))
   // Who can come to a listener without a login needs none there either.
   const isHttpOpen = httpApi === 'all' && httpToken === undefined && open.length > 0
   if (http !== undefined && isHttpOpen && !isLoopback(http.host)) open.push(http)

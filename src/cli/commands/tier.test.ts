@@ -36,16 +36,8 @@ async function run(line: string, cleaner: Cleaner | undefined) {
   })
   const world: AdminWorld = {
     environment: {},
-    env: {
-      clock: new NodeClock(),
-      timers: new NodeTimers(),
-      random: new NodeRandom(),
-      network: new NodeNetwork(),
-    },
-    output: {
-      isClosed: false,
-      write: (text) => Promise.resolve(void written.push(String(text))),
-    },
+    env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
+    output: { isClosed: false, write: (text) => Promise.resolve(void written.push(String(text))) },
     say: (text) => void said.push(text),
     callHttp: async (_, { method, path, body }) => {
       const headers = { host: '127.0.0.1', 'content-type': 'application/json' }
@@ -61,10 +53,7 @@ async function run(line: string, cleaner: Cleaner | undefined) {
   process.stderr.write = ((text: string) => said.push(text) > 0) as typeof process.stderr.write
   try {
     const load = () => Promise.resolve({ command: () => command(() => world) })
-    const code = await runProgram(
-      ['tier', ...line.split(' ')],
-      [{ name: 'tier', summary: '', load }],
-    )
+    const code = await runProgram(['tier', ...line.split(' ')], [{ name: 'tier', summary: '', load }])
     return { code, out: written.join(''), said: said.join('\n') }
   } finally {
     process.stderr.write = write
@@ -87,10 +76,7 @@ test('all pages are asked for, and what was found is told', async () => {
   assert.equal(dry.said, '2 orphaned objects (3.0 kB): --remove deletes them')
   const removed = await run('check --http 127.0.0.1:1 --remove --json', cleaner)
   const { objects, ...total } = JSON.parse(removed.out)
-  assert.deepEqual(
-    [objects.length, total],
-    [2, { count: 2, bytes: 3000, removed: true, damaged: [], fence: OPEN }],
-  )
+  assert.deepEqual([objects.length, total], [2, { count: 2, bytes: 3000, removed: true, damaged: [], fence: OPEN }])
   assert.deepEqual(asked, [
     [false, undefined],
     [false, '~'],
@@ -112,13 +98,8 @@ test('where there is no bucket, or it does not answer, that is said', async () =
 })
 
 test('damage and a fence are named, with exit code 1', async () => {
-  const damaged = [
-    { topic: 't', partition: 2, from: 5, to: 9, name: 'a.log', problem: 'is missing' },
-  ]
-  const lost = await run('check --http 127.0.0.1:1', {
-    claim,
-    check: () => Promise.resolve({ ...NOTHING, damaged }),
-  })
+  const damaged = [{ topic: 't', partition: 2, from: 5, to: 9, name: 'a.log', problem: 'is missing' }]
+  const lost = await run('check --http 127.0.0.1:1', { claim, check: () => Promise.resolve({ ...NOTHING, damaged }) })
   assert.equal(lost.code, 1)
   assert.match(lost.said, /topic t, partition 2, offsets 5 to 8: a\.log is missing/)
   const fenced = await run('check --http 127.0.0.1:1', {

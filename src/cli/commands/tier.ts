@@ -38,9 +38,7 @@ after a day, except the folder of a topic that the cluster does not know: after 
 
 function check(world: () => AdminWorld): Command {
   return withAdminAccess(new Command('check'))
-    .description(
-      'Reports missing, damaged and orphaned objects, and whether the cluster is fenced.',
-    )
+    .description('Reports missing, damaged and orphaned objects, and whether the cluster is fenced.')
     .option('--remove', 'delete the orphaned objects')
     .option('--json', 'print one JSON object')
     .addHelpText('after', checkHelp)

@@ -11,10 +11,7 @@ let rig: Rig
 let run: RunCommand
 
 before(async () => {
-  rig = await openRig({
-    configs: { 'chronik.object.store': 'file:///objects' },
-    advertisedHost: '127.0.0.1',
-  })
+  rig = await openRig({ configs: { 'chronik.object.store': 'file:///objects' }, advertisedHost: '127.0.0.1' })
   const port = rig.controller.image.brokers.get('1')!.listeners[0]!.port
   run = commandsFor(`127.0.0.1:${port}`)
   const configs = { 'remote.storage.enable': 'true' }

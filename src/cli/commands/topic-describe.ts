@@ -7,10 +7,7 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { type PartitionSizes, sizesOf } from '../../client/log-dirs.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import {
-  findHeldPartitions,
-  type HeldPartition,
-} from '../../client/transactions/held-partitions.ts'
+import { findHeldPartitions, type HeldPartition } from '../../client/transactions/held-partitions.ts'
 import { bytesText, plural } from '../amounts.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
@@ -33,10 +30,7 @@ export function describeCommand(world: () => DataWorld): Command {
       const here = world()
       await withCluster(here, given, async (cluster) => {
         const description = await describeTopic(cluster, name)
-        const note = heldBackNote(
-          description.heldBack,
-          suggested(here, given, `transaction list --topic ${name}`),
-        )
+        const note = heldBackNote(description.heldBack, suggested(here, given, `transaction list --topic ${name}`))
         if (given.json === true) await here.output.write(`${JSON.stringify(description)}\n`)
         else await here.output.write([described(description), ...note].join('\n'))
       })
@@ -75,14 +69,9 @@ async function describeTopic(cluster: Cluster, name: string): Promise<TopicDescr
   const [topic] = await describeTopics(cluster, [name])
   const partitions = topic?.partitions ?? []
   const all = partitions.map(({ partition }) => ({ topic: name, partition }))
-  const [starts, ends] = [
-    await offsetsAt(cluster, all, 'beginning'),
-    await offsetsAt(cluster, all, 'end'),
-  ]
+  const [starts, ends] = [await offsetsAt(cluster, all, 'beginning'), await offsetsAt(cluster, all, 'end')]
   const configs = await describeConfig(cluster, { type: 'topic', name })
-  const isTiered = configs.some(
-    (entry) => entry.name === 'remote.storage.enable' && entry.value === 'true',
-  )
+  const isTiered = configs.some((entry) => entry.name === 'remote.storage.enable' && entry.value === 'true')
   const places = isTiered ? await placesOf(cluster, all) : new Map<string, Placed>()
   return {
     name,
@@ -100,9 +89,7 @@ async function describeTopic(cluster: Cluster, name: string): Promise<TopicDescr
         ...places.get(key),
       }
     }),
-    configs: Object.fromEntries(
-      configs.filter((entry) => !entry.isDefault).map((entry) => [entry.name, entry.value]),
-    ),
+    configs: Object.fromEntries(configs.filter((entry) => !entry.isDefault).map((entry) => [entry.name, entry.value])),
     heldBack: await findHeldPartitions(cluster, all),
   }
 }
@@ -119,10 +106,7 @@ async function offsetsAt(
   return new Map(found.map((one) => [keyOf(one), one.offset]))
 }
 
-async function placesOf(
-  cluster: Cluster,
-  all: readonly TopicPartition[],
-): Promise<ReadonlyMap<string, Placed>> {
+async function placesOf(cluster: Cluster, all: readonly TopicPartition[]): Promise<ReadonlyMap<string, Placed>> {
   const localStarts = await offsetsAt(cluster, all, 'local')
   const sizes = await sizesOf(cluster, all).catch((error: unknown) => {
     const isShut = error instanceof KafkaError && error.error === 'CLUSTER_AUTHORIZATION_FAILED'

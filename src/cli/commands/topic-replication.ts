@@ -23,11 +23,7 @@ const POLL_MS = 500
 const PARTITIONS_PER_REQUEST = 1_000
 
 /** Safe to repeat: a partition whose target has the factor already is only waited for. */
-export async function changeReplicationFactor(
-  world: DataWorld,
-  cluster: Cluster,
-  change: FactorChange,
-): Promise<void> {
+export async function changeReplicationFactor(world: DataWorld, cluster: Cluster, change: FactorChange): Promise<void> {
   const { topic, factor, wait } = change
   const moves = await plan(cluster, change)
   for (let at = 0; at < moves.length; at += PARTITIONS_PER_REQUEST) {
@@ -46,10 +42,7 @@ export async function changeReplicationFactor(
   }
 }
 
-async function plan(
-  cluster: Cluster,
-  { topic, factor }: FactorChange,
-): Promise<readonly Retarget[]> {
+async function plan(cluster: Cluster, { topic, factor }: FactorChange): Promise<readonly Retarget[]> {
   const [described] = await describeTopics(cluster, [topic])
   const timeoutMs = cluster.requestTimeoutMs
   // In this order, a move that ends in between is seen with its target.
@@ -71,10 +64,7 @@ async function plan(
   }))
   const isInSync = (partition: number, nodeId: number): boolean =>
     described!.partitions[partition]?.inSyncReplicas.includes(nodeId) === true
-  const { moves, unplaced } = planReplicationFactor(
-    { nodes: able, partitions },
-    { topic, factor, isInSync },
-  )
+  const { moves, unplaced } = planReplicationFactor({ nodes: able, partitions }, { topic, factor, isInSync })
   if (unplaced.length === 0) return moves
   const up = new Set(able.map(({ machine }) => machine)).size
   const unit = up === nodes.length ? 'node' : 'machine'

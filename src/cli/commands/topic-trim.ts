@@ -73,16 +73,11 @@ export function trim(world: () => DataWorld): Command {
           ? `${plural(count, 'offset')} (records and transaction markers)`
           : plural(count, 'record')
         if (given.yes !== true) {
-          await confirm(here, {
-            question: `Delete the oldest ${amount} of ${topic}${when}?`,
-            command: self,
-          })
+          await confirm(here, { question: `Delete the oldest ${amount} of ${topic}${when}?`, command: self })
         }
         await deleteRecordsBefore(cluster, trimmed)
         const rows = trimmed.map(({ partition, from, offset }) => [partition, from, offset])
-        await here.output.write(
-          textTable(['partition', 'old start offset', 'new start offset'], rows),
-        )
+        await here.output.write(textTable(['partition', 'old start offset', 'new start offset'], rows))
         here.say(`deleted ${amount} of ${topic}${when}`)
       })
     })
@@ -111,34 +106,24 @@ function namesOf(partitions: readonly TopicPartition[]): string {
 
 /** What is deleted by mistake is gone, so a number that may be a date has to say what it is. */
 function boundaryOf(text: string, world: DataWorld): Place {
-  const date = /^\d{8,}$/.test(text)
-    ? parsePointInTime(text, { nowMs: undefined, offsetMs: localOffsetMs })
-    : undefined
+  const date = /^\d{8,}$/.test(text) ? parsePointInTime(text, { nowMs: undefined, offsetMs: localOffsetMs }) : undefined
   if (date?.ok !== true) return placeOf(text, '--before', world)
   const shown = formatLocalTime(date.timeMs)
-  throw usage(
-    `--before: ${text} could be an offset or the time ${shown}; write offset:${text} or timestamp:${text}`,
-  )
+  throw usage(`--before: ${text} could be an offset or the time ${shown}; write offset:${text} or timestamp:${text}`)
 }
 
 async function planned(
   cluster: Cluster,
-  wanted: {
-    readonly topic: string
-    readonly partitions: readonly number[] | undefined
-    readonly place: Place
-  },
+  wanted: { readonly topic: string; readonly partitions: readonly number[] | undefined; readonly place: Place },
 ): Promise<Trimmed[]> {
-  const [{ name: topic, partitions: all } = { name: wanted.topic, partitions: [] }] =
-    await describeTopics(cluster, [wanted.topic])
+  const [{ name: topic, partitions: all } = { name: wanted.topic, partitions: [] }] = await describeTopics(cluster, [
+    wanted.topic,
+  ])
   const missing = wanted.partitions?.find((partition) => partition >= all.length)
   if (missing !== undefined) {
     throw usage(`--partition: ${topic} has only partitions 0 to ${all.length - 1}`)
   }
-  const chosen = (wanted.partitions ?? all.map((_, i) => i)).map((partition) => ({
-    topic,
-    partition,
-  }))
+  const chosen = (wanted.partitions ?? all.map((_, i) => i)).map((partition) => ({ topic, partition }))
   const find = (at: Parameters<typeof findOffsets>[1][number]['at']) =>
     findOffsets(
       cluster,

@@ -6,13 +6,7 @@ import { createTopic, deleteTopic, growTopic, listTopics } from '../../client/ad
 import { KafkaError } from '../../client/client-error.ts'
 import type { TopicInfo } from '../../client/cluster.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import {
-  assignment,
-  type AccessOptions,
-  collect,
-  withAccess,
-  withCluster,
-} from '../cluster-access.ts'
+import { assignment, type AccessOptions, collect, withAccess, withCluster } from '../cluster-access.ts'
 import { confirm } from '../confirm.ts'
 import type { DataWorld } from '../data-world.ts'
 import { usage } from '../../base/failure.ts'
@@ -47,9 +41,7 @@ interface AlterOptions extends AccessOptions {
 }
 
 export function command(world: () => DataWorld = realDataWorld): Command {
-  const topic = new Command('topic').description(
-    'Creates, lists, describes, alters, trims and deletes topics.',
-  )
+  const topic = new Command('topic').description('Creates, lists, describes, alters, trims and deletes topics.')
   topic.addCommand(create(world))
   topic.addCommand(list(world))
   topic.addCommand(describeCommand(world))
@@ -66,18 +58,13 @@ function create(world: () => DataWorld): Command {
     .option('-r, --replication-factor <number>', "default: the node's default.replication.factor")
     .option('-c, --config <name=value>', 'set a topic config; may be repeated', collect)
     .option('--if-not-exists', 'succeed if the topic already exists')
-    .addHelpText(
-      'after',
-      '\nExample:\n  chronik topic create orders --partitions 6 --config retention.ms=604800000',
-    )
+    .addHelpText('after', '\nExample:\n  chronik topic create orders --partitions 6 --config retention.ms=604800000')
     .action(async (name: string, given: CreateOptions) => {
       const { partitions, replicationFactor, config = [] } = given
       const topic = {
         name,
         configs: Object.fromEntries(config.map((text) => assignment(text, '--config'))),
-        ...(partitions === undefined
-          ? {}
-          : { partitions: wholeNumber(partitions, '--partitions', 1) }),
+        ...(partitions === undefined ? {} : { partitions: wholeNumber(partitions, '--partitions', 1) }),
         ...(replicationFactor === undefined
           ? {}
           : { replicationFactor: wholeNumber(replicationFactor, '--replication-factor', 1) }),
@@ -86,8 +73,7 @@ function create(world: () => DataWorld): Command {
       await withCluster(here, given, async (cluster) => {
         try {
           const created = await createTopic(cluster, topic, { repeat: true })
-          const count =
-            created.partitions < 0 ? '' : ` with ${plural(created.partitions, 'partition')}`
+          const count = created.partitions < 0 ? '' : ` with ${plural(created.partitions, 'partition')}`
           here.say(`created ${name}${count}`)
         } catch (error) {
           const exists = error instanceof KafkaError && error.error === 'TOPIC_ALREADY_EXISTS'
@@ -106,17 +92,13 @@ function list(world: () => DataWorld): Command {
     .action(async (given: ListOptions) => {
       const here = world()
       await withCluster(here, given, async (cluster) => {
-        const topics = (await listTopics(cluster)).filter(
-          (topic) => given.all === true || !topic.internal,
-        )
+        const topics = (await listTopics(cluster)).filter((topic) => given.all === true || !topic.internal)
         if (given.json === true) {
           for (const topic of topics) await here.output.write(`${JSON.stringify(summary(topic))}\n`)
           return
         }
         if (topics.length === 0) {
-          here.say(
-            `there are no topics; create one with ${suggested(here, given, 'topic create', 'NAME')}`,
-          )
+          here.say(`there are no topics; create one with ${suggested(here, given, 'topic create', 'NAME')}`)
           return
         }
         const rows = topics.map((topic) => [topic.name, topic.partitions.length, replicasOf(topic)])
@@ -129,17 +111,15 @@ function remove(world: () => DataWorld): Command {
   return withAccess(withTarget(new Command('delete'), 'topic'))
     .description('Deletes a topic and its records.')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(
-      async (name: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
-        const here = world()
-        if (given.yes !== true) {
-          const question = `Delete topic ${name} and all its records?`
-          await confirm(here, { question, command: self })
-        }
-        await withCluster(here, given, (cluster) => deleteTopic(cluster, name, { repeat: true }))
-        here.say(`deleted ${name}`)
-      },
-    )
+    .action(async (name: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
+      const here = world()
+      if (given.yes !== true) {
+        const question = `Delete topic ${name} and all its records?`
+        await confirm(here, { question, command: self })
+      }
+      await withCluster(here, given, (cluster) => deleteTopic(cluster, name, { repeat: true }))
+      here.say(`deleted ${name}`)
+    })
 }
 
 function alter(world: () => DataWorld): Command {
@@ -157,28 +137,19 @@ function alter(world: () => DataWorld): Command {
     )
     .action(async (name: string, given: AlterOptions) => {
       const { partitions, replicationFactor, config = [], resetConfig = [] } = given
-      if (
-        (partitions ?? replicationFactor) === undefined &&
-        config.length + resetConfig.length === 0
-      ) {
-        throw usage(
-          'nothing to change; give --partitions, --replication-factor, --config or --reset-config',
-        )
+      if ((partitions ?? replicationFactor) === undefined && config.length + resetConfig.length === 0) {
+        throw usage('nothing to change; give --partitions, --replication-factor, --config or --reset-config')
       }
-      const count =
-        partitions === undefined ? undefined : wholeNumber(partitions, '--partitions', 1)
+      const count = partitions === undefined ? undefined : wholeNumber(partitions, '--partitions', 1)
       const factor =
-        replicationFactor === undefined
-          ? undefined
-          : wholeNumber(replicationFactor, '--replication-factor', 1)
+        replicationFactor === undefined ? undefined : wholeNumber(replicationFactor, '--replication-factor', 1)
       const changes: Record<string, string | null> = Object.fromEntries([
         ...config.map((text) => assignment(text, '--config')),
         ...resetConfig.map((key): [string, null] => [key, null]),
       ])
       const here = world()
       await withCluster(here, given, async (cluster) => {
-        if (Object.keys(changes).length > 0)
-          await alterConfig(cluster, { type: 'topic', name }, changes)
+        if (Object.keys(changes).length > 0) await alterConfig(cluster, { type: 'topic', name }, changes)
         if (factor !== undefined) {
           await changeReplicationFactor(here, cluster, { topic: name, factor, wait: given.wait })
         }

@@ -13,10 +13,7 @@ let chronik: SimCommands
 const logged: string[] = []
 
 before(async () => {
-  const config = {
-    'transaction.state.log.num.partitions': '1',
-    'offsets.topic.num.partitions': '1',
-  }
+  const config = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' }
   cluster = await SimCluster.start({ nodes: 1, config, log: (line) => logged.push(line) })
   chronik = new SimCommands(cluster)
 })
@@ -24,12 +21,10 @@ before(async () => {
 const read = (topic: string): Promise<string> => chronik.out(`consume ${topic} --until-end`)
 
 test('a committed input can be read at once, and markers count neither as lag nor as records', async () => {
-  for (const input of ['a\nb\n', 'c\n', 'd\n'])
-    await chronik.out('produce whole --transaction', { input })
+  for (const input of ['a\nb\n', 'c\n', 'd\n']) await chronik.out('produce whole --transaction', { input })
   assert.equal(await read('whole'), 'a\nb\nc\nd\n')
   assert.equal(await chronik.out('consume whole --from -3 --until-end'), 'b\nc\nd\n')
-  const progress = async (): Promise<unknown> =>
-    JSON.parse(await chronik.out('group describe readers --json')).progress
+  const progress = async (): Promise<unknown> => JSON.parse(await chronik.out('group describe readers --json')).progress
   const place = { topic: 'whole', partition: 0, end: 7 }
   await chronik.out('consume whole --group readers --max 1')
   assert.deepEqual(await progress(), [{ ...place, committed: 1, lag: 3 }])
@@ -62,10 +57,7 @@ test('an invalid line, a refused record, Ctrl-C and a slow input each commit not
 
 test('the transaction of a killed producer is shown with what it holds back, and can be aborted', async () => {
   await chronik.out('produce held', { input: 'before\n' })
-  const killed = chronik.start('produce held --transactional-id loader', {
-    input: 'x\n',
-    open: true,
-  })
+  const killed = chronik.start('produce held --transactional-id loader', { input: 'x\n', open: true })
   await cluster.pass(1000)
   killed.kill()
   await chronik.out('produce held', { input: 'after\n' })
@@ -73,8 +65,7 @@ test('the transaction of a killed producer is shown with what it holds back, and
   assert.equal(stopped.out, 'before\n')
   assert.match(stopped.said, /open transaction in held-0 at offset 1/)
   await chronik.out('consume held --group waiting --until-end')
-  const note =
-    /\nan open transaction holds back .* in held-0 at offset 1 \("chronik transaction list/
+  const note = /\nan open transaction holds back .* in held-0 at offset 1 \("chronik transaction list/
   for (const line of ['topic describe held', 'group describe waiting']) {
     assert.match(await chronik.out(line), note)
     assert.deepEqual(JSON.parse(await chronik.out(`${line} --json`)).heldBack, [
@@ -117,11 +108,7 @@ test('a principal without the ACLs is not told that there are no transactions, a
   await secured.pass(3000)
   const allow = (resource: number, name: string, user: string): AccessRule => ({
     ...{ resourceType: resource, resourceName: name, patternType: PatternType.literal, host: '*' },
-    ...{
-      principal: `User:${user}`,
-      operation: AclOperation.describe,
-      permission: Permission.allow,
-    },
+    ...{ principal: `User:${user}`, operation: AclOperation.describe, permission: Permission.allow },
   })
   await secured.settle(
     addAccessRules(secured.client(), [

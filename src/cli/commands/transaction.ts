@@ -15,11 +15,7 @@ import {
   type TransactionDescription,
   UNFINISHED_STATES,
 } from '../../client/transactions/admin-transactions.ts'
-import {
-  findOpenIn,
-  type OpenInPartition,
-  untilMarkersWritten,
-} from '../../client/transactions/open-transactions.ts'
+import { findOpenIn, type OpenInPartition, untilMarkersWritten } from '../../client/transactions/open-transactions.ts'
 import { formatLocalTime } from '../../env/node/dates.ts'
 import { plural } from '../amounts.ts'
 import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
@@ -82,9 +78,7 @@ function list(world: () => DataWorld): Command {
     .option('--json', 'print JSON lines')
     .action(async (given: Given) => {
       const here = world()
-      const { shown, mayMiss } = await withCluster(here, given, (cluster) =>
-        listed(here, cluster, given),
-      )
+      const { shown, mayMiss } = await withCluster(here, given, (cluster) => listed(here, cluster, given))
       if (given.json === true) {
         await here.output.write(shown.map((one) => `${JSON.stringify(one)}\n`).join(''))
       } else if (shown.length === 0 && mayMiss) {
@@ -110,9 +104,7 @@ function describe(world: () => DataWorld): Command {
         return shownOf(found, await openIn(here, cluster, found.partitions))
       })
       await here.output.write(
-        given.json === true
-          ? `${JSON.stringify(shown)}\n`
-          : described(shown, here.env.clock.nowMs()),
+        given.json === true ? `${JSON.stringify(shown)}\n` : described(shown, here.env.clock.nowMs()),
       )
     })
 }
@@ -182,12 +174,7 @@ function notOpen({ transactionalId: id, state }: TransactionDescription): Failur
   )
 }
 
-async function existing(
-  world: DataWorld,
-  cluster: Cluster,
-  given: Given,
-  id: string,
-): Promise<TransactionDescription> {
+async function existing(world: DataWorld, cluster: Cluster, given: Given, id: string): Promise<TransactionDescription> {
   const found = await findTransaction(cluster, id)
   if (found !== undefined) return found
   const listAll = suggested(world, given, 'transaction list --all')
@@ -201,8 +188,8 @@ async function listed(
   { all, topic }: Given,
 ): Promise<{ shown: Shown[]; mayMiss: boolean }> {
   const states = all === true ? [] : UNFINISHED_STATES
-  const ofTopic = (await describeTopics(cluster, topic === undefined ? [] : [topic])).flatMap(
-    ({ name, partitions }) => partitions.map(({ partition }) => ({ topic: name, partition })),
+  const ofTopic = (await describeTopics(cluster, topic === undefined ? [] : [topic])).flatMap(({ name, partitions }) =>
+    partitions.map(({ partition }) => ({ topic: name, partition })),
   )
   const { open: before, denied } = await findOpenIn(cluster, ofTopic)
   const beforeOf = Map.groupBy(before, ({ producerId }) => producerId)
@@ -214,9 +201,7 @@ async function listed(
   // One that began or ended while the coordinators were asked is not unlisted.
   const unlisted = [...open].flatMap(([producerId, partitions]): Shown[] => {
     const lasting = partitions.filter((one) =>
-      beforeOf
-        .get(producerId)
-        ?.some((b) => keyOf(b) === keyOf(one) && b.firstOffset === one.firstOffset),
+      beforeOf.get(producerId)?.some((b) => keyOf(b) === keyOf(one) && b.firstOffset === one.firstOffset),
     )
     if (known.has(producerId) || lasting[0] === undefined) return []
     return [
@@ -244,10 +229,7 @@ async function openIn(
   return Map.groupBy(open, ({ producerId }) => producerId)
 }
 
-function shownOf(
-  found: TransactionDescription,
-  open: ReadonlyMap<number, readonly OpenInPartition[]>,
-): Shown {
+function shownOf(found: TransactionDescription, open: ReadonlyMap<number, readonly OpenInPartition[]>): Shown {
   const own = new Map(open.get(found.producerId)?.map((one) => [keyOf(one), one]))
   return {
     ...found,
@@ -277,19 +259,9 @@ function listTable(shown: readonly Shown[], nowMs: number): string {
     if (held.length > places.length) places.push(`${held.length - places.length} more`)
     const timeout = one.timeoutMs === null ? '-' : seconds(one.timeoutMs)
     const { transactionalId, state, producerId } = one
-    return [
-      transactionalId ?? '-',
-      state,
-      producerId,
-      openFor(one, nowMs),
-      timeout,
-      places.join(', '),
-    ]
+    return [transactionalId ?? '-', state, producerId, openFor(one, nowMs), timeout, places.join(', ')]
   })
-  return textTable(
-    ['transactional id', 'state', 'producer', 'open for', 'timeout', 'holds back'],
-    rows,
-  )
+  return textTable(['transactional id', 'state', 'producer', 'open for', 'timeout', 'holds back'], rows)
 }
 
 function described(shown: Shown, nowMs: number): string {
@@ -308,7 +280,5 @@ function described(shown: Shown, nowMs: number): string {
     firstOffset === null ? '-' : holdsBack ? 'yes' : 'no',
   ])
   const head = ['topic', 'partition', 'first offset', 'high watermark', 'holds back']
-  return [...lines, `open for          ${openFor(shown, nowMs)}`, '', textTable(head, rows)].join(
-    '\n',
-  )
+  return [...lines, `open for          ${openFor(shown, nowMs)}`, '', textTable(head, rows)].join('\n')
 }

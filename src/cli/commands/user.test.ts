@@ -29,10 +29,7 @@ test('users are added, listed, given another password, and deleted', async (t) =
   const path = join(folder, 'password')
   await writeFile(path, 'from a file\n')
   await chmod(path, 0o600)
-  assert.equal(
-    await saysOf(`user add bob --password-file ${path}`),
-    '0 changed the password of bob',
-  )
+  assert.equal(await saysOf(`user add bob --password-file ${path}`), '0 changed the password of bob')
   const { out } = await run('user list --json')
   assert.deepEqual(
     out
@@ -44,10 +41,7 @@ test('users are added, listed, given another password, and deleted', async (t) =
   assert.match(await saysOf('user delete bob'), /^2 .*\n.*user delete bob .*--yes/)
   assert.equal(await saysOf('user delete bob', { answer: true }), '0 deleted bob')
   assert.match(await saysOf('user delete bob --yes'), /^1 .*chronik user list/)
-  assert.match(
-    await saysOf('user list'),
-    /^0 user +mechanisms\nalice +SCRAM-SHA-256, SCRAM-SHA-512\n$/,
-  )
+  assert.match(await saysOf('user list'), /^0 user +mechanisms\nalice +SCRAM-SHA-256, SCRAM-SHA-512\n$/)
 })
 
 test('commands log in as the file of settings says, and say what to do where it is missing', async (t) => {
@@ -62,10 +56,7 @@ test('commands log in as the file of settings says, and say what to do where it 
   t.after(() => rm(folder, { recursive: true }))
   const fileWith = async (password: string): Promise<string> => {
     const path = join(folder, password)
-    await writeFile(
-      path,
-      `security.protocol=${NAME}\nsasl.username=admin\nsasl.password=${password}\n`,
-    )
+    await writeFile(path, `security.protocol=${NAME}\nsasl.username=admin\nsasl.password=${password}\n`)
     return path
   }
   const list = (options: string) => run(`user list ${options}`)

@@ -9,24 +9,12 @@ import { DiskError } from '../../env/disk.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { encrypts } from '../../security/security-protocol.ts'
 import { plural } from '../amounts.ts'
-import {
-  type AccessOptions,
-  givenBootstrap,
-  commandConfigOf,
-  withAccess,
-  withCluster,
-} from '../cluster-access.ts'
+import { type AccessOptions, givenBootstrap, commandConfigOf, withAccess, withCluster } from '../cluster-access.ts'
 import { confirm } from '../confirm.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
-import {
-  checkNewAcls,
-  patternsOf,
-  permissionsOf,
-  principalOf,
-  type ResourceOptions,
-} from '../rule-options.ts'
+import { checkNewAcls, patternsOf, permissionsOf, principalOf, type ResourceOptions } from '../rule-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
 import { readSecret, USER_PASSWORD } from '../secret.ts'
 import { textTable } from '../text-table.ts'
@@ -41,9 +29,7 @@ Examples:
   chronik user list`
 
 export function command(world: () => DataWorld = realDataWorld): Command {
-  const user = new Command('user')
-    .description('Lists, adds and deletes SASL users.')
-    .addHelpText('after', helpEnd)
+  const user = new Command('user').description('Lists, adds and deletes SASL users.').addHelpText('after', helpEnd)
   user.addCommand(add(world))
   user.addCommand(list(world))
   user.addCommand(remove(world))
@@ -78,9 +64,7 @@ function add(world: () => DataWorld): Command {
       if (directory !== undefined) checkFileName(name)
       const password = await passwordFor(name, given, here)
       if (directory !== undefined && /\p{Cc}/u.test(password)) {
-        throw usage(
-          '--client-files: the password must not contain line breaks, tabs or other control characters',
-        )
+        throw usage('--client-files: the password must not contain line breaks, tabs or other control characters')
       }
       const isNew = await withCluster(here, given, async (cluster) => {
         const before = await listUsers(cluster)
@@ -123,11 +107,7 @@ function checkFileName(name: string): void {
 async function writeClientFiles(
   world: DataWorld,
   given: Add,
-  {
-    directory,
-    user,
-    password,
-  }: { readonly directory: string; readonly user: string; readonly password: string },
+  { directory, user, password }: { readonly directory: string; readonly user: string; readonly password: string },
 ): Promise<void> {
   const config = await commandConfigOf(world, given)
   const isEncrypted = config !== undefined && encrypts(config.protocol)
@@ -145,9 +125,7 @@ async function writeClientFiles(
     if (!(error instanceof DiskError)) throw error
     throw new Failure(
       `user ${user} was saved, but writing the client files failed: ${error.message}; run the command again`,
-      {
-        cause: error,
-      },
+      { cause: error },
     )
   }
   world.say(`wrote ${files.map(({ name }) => `${directory}/${name}`).join(' and ')}`)
@@ -163,9 +141,7 @@ async function passwordFor(
   if (directory !== undefined) return Buffer.from(world.env.random.bytes(20)).toString('hex')
   const { askSecret } = world
   if (askSecret === undefined) {
-    throw usage(
-      `there is no terminal to prompt for the password; give the password with --password-file <path>`,
-    )
+    throw usage(`there is no terminal to prompt for the password; give the password with --password-file <path>`)
   }
   const password = checked(await askSecret(`Password for ${name}: `))
   if ((await askSecret('Repeat the password: ')) === password) return password
@@ -206,15 +182,13 @@ function remove(world: () => DataWorld): Command {
     .description('Deletes a user and closes its connections. Its ACLs and quotas are kept.')
     .argument('<name>')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action(
-      async (name: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
-        const here = world()
-        if (given.yes !== true) {
-          const question = `Delete user ${name}?`
-          await confirm(here, { question, command: self })
-        }
-        await withCluster(here, given, (cluster) => removeUser(cluster, name))
-        here.say(`deleted ${name}`)
-      },
-    )
+    .action(async (name: string, given: AccessOptions & { readonly yes?: boolean }, self: Command) => {
+      const here = world()
+      if (given.yes !== true) {
+        const question = `Delete user ${name}?`
+        await confirm(here, { question, command: self })
+      }
+      await withCluster(here, given, (cluster) => removeUser(cluster, name))
+      here.say(`deleted ${name}`)
+    })
 }

@@ -2,12 +2,7 @@
 
 import { Failure } from '../../base/failure.ts'
 import type { ConsumedRecord } from '../../client/consumer.ts'
-import {
-  type DecodedParts,
-  RecordDecoder,
-  type RecordPart,
-  schemaIdText,
-} from '../../schemas/records/decoder.ts'
+import { type DecodedParts, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
 import { plural } from '../amounts.ts'
 import type { ConsumeOptions } from '../consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
@@ -71,8 +66,7 @@ export class ConsumeDecoding {
     const part = this.#parts.find((one) => decoded?.[one]?.error !== undefined)
     if (part === undefined || ++this.#failed > WARNINGS_MAX) return
     const { schemaId, error } = decoded![part]!
-    const hint =
-      part === 'key' ? ' (if the keys have no schema, use --key-format or --raw-keys)' : ''
+    const hint = part === 'key' ? ' (if the keys have no schema, use --key-format or --raw-keys)' : ''
     this.#world.say(
       `warning: cannot decode the ${part} at ${topic}-${partition} offset ${offset} with schema ${schemaIdText(schemaId)}: ${error}${hint}`,
     )
@@ -82,9 +76,7 @@ export class ConsumeDecoding {
   /** A calling script must not mistake raw bytes for JSON. */
   failIfIncomplete(): void {
     if (this.#failed === 0) return
-    throw new Failure(
-      `${plural(this.#failed, 'record')} could not be decoded; the output has the raw bytes instead`,
-    )
+    throw new Failure(`${plural(this.#failed, 'record')} could not be decoded; the output has the raw bytes instead`)
   }
 
   close(): Promise<void> {

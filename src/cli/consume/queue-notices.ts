@@ -42,9 +42,7 @@ export class QueueNotices {
     const offsets = await this.#offsets()
     if (offsets === undefined) return
     const known = new Set(offsets.filter(hasStarted).map(({ topic }) => topic))
-    this.#newTopics = [...new Set(partitions.map(({ topic }) => topic))].filter(
-      (one) => !known.has(one),
-    )
+    this.#newTopics = [...new Set(partitions.map(({ topic }) => topic))].filter((one) => !known.has(one))
   }
 
   /** A script may produce as soon as it sees the message, so it is printed only when every start offset is stored. */

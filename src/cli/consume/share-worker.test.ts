@@ -86,10 +86,7 @@ test('a worker whose program cannot be run acquires no record', async () => {
 
 test('archived records and a missing dead-letter topic are reported', async () => {
   await chronik.out('group reset-offsets picky --share --topic jobs --to-earliest --execute')
-  const startJob = () => ({
-    exit: Promise.resolve({ code: 65, signal: null }),
-    kill: () => undefined,
-  })
+  const startJob = () => ({ exit: Promise.resolve({ code: 65, signal: null }), kill: () => undefined })
   await chronik.out('consume jobs --share picky --max 1 --exec reject', { startJob })
   assert.match(await chronik.out('group describe picky'), / archived +dead-lettered\n.* 1 +0\n$/)
   const alter = 'group alter picky --config errors.deadletterqueue.topic.name=dlq.picky'
@@ -121,24 +118,15 @@ test('a member of the consumer protocol keeps its position when another joins, a
   await cluster.create('two', { partitions: 2 })
   for (const p of [0, 1]) await chronik.out(`produce two --partition ${p}`, { input: `${p}\n` })
   const client = cluster.client()
-  const options = {
-    groupId: 'new',
-    topics: ['two'],
-    protocol: 'consumer',
-    startAt: 'beginning',
-  } as const
+  const options = { groupId: 'new', topics: ['two'], protocol: 'consumer', startAt: 'beginning' } as const
   const members = [new GroupConsumer(client, options), new GroupConsumer(client, options)] as const
   const received: number[] = []
   const pollUntil = async (count: number, holds: () => boolean): Promise<void> => {
     for (let polls = 0; !holds(); polls++) {
       assert.ok(polls < 100)
-      const records = await cluster.settle(
-        Promise.all(members.slice(0, count).map((one) => one.poll(500))),
-      )
+      const records = await cluster.settle(Promise.all(members.slice(0, count).map((one) => one.poll(500))))
       received.push(...records.flat().map(({ partition }) => partition))
-      const owned = members.flatMap(({ assignment }) =>
-        assignment.map(({ partition }) => partition),
-      )
+      const owned = members.flatMap(({ assignment }) => assignment.map(({ partition }) => partition))
       assert.equal(new Set(owned).size, owned.length)
     }
   }

@@ -155,15 +155,11 @@ export class ShareWorker {
     if (exit.error !== undefined) throw cannotRun(command.program, exit.error)
     if (verdict === 'accept' || plan.quiet) return
     const how = exit.code === null ? `was ended by ${exit.signal}` : `exited with ${exit.code}`
-    world.say(
-      `${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`,
-    )
+    world.say(`${PAST[verdict]} ${placeOf(record)} (delivery ${record.deliveryCount}): ${command.program} ${how}`)
   }
 
   async #acknowledge(records: readonly SharedRecord[], verdict: Verdict): Promise<void> {
-    const outcomes = await Promise.all(
-      records.map((record) => this.#consumer.acknowledge(record, verdict)),
-    )
+    const outcomes = await Promise.all(records.map((record) => this.#consumer.acknowledge(record, verdict)))
     const failed = outcomes.flatMap((outcome, i) =>
       outcome.kind === 'confirmed' ? [] : [{ record: records[i]!, message: outcome.message }],
     )
@@ -200,11 +196,9 @@ export class ShareWorker {
 
   #summary(): string {
     const { accept, release, reject } = this.#counts
-    const others = Object.entries({
-      released: release,
-      rejected: reject,
-      'not confirmed': this.#unconfirmed,
-    }).flatMap(([word, count]) => (count === 0 ? [] : [`${count} ${word}`]))
+    const others = Object.entries({ released: release, rejected: reject, 'not confirmed': this.#unconfirmed }).flatMap(
+      ([word, count]) => (count === 0 ? [] : [`${count} ${word}`]),
+    )
     return [`${plural(accept, 'record')} accepted`, ...others].join(', ')
   }
 }

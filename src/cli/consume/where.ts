@@ -84,10 +84,7 @@ function conditionOf(text: string, part: RecordPart): Condition {
   }
 }
 
-function noteOf(
-  { part, text, filter, undecodable }: Condition,
-  quiet: boolean,
-): string | undefined {
+function noteOf({ part, text, filter, undecodable }: Condition, quiet: boolean): string | undefined {
   const { counts, matched, example, similarPath } = filter
   const { tested, noField, notComparable, notJson, binary, encoded } = counts
   const untested = noField + notComparable + notJson + binary + encoded + undecodable
@@ -102,19 +99,10 @@ function noteOf(
   const format = `--${part}-format, such as int64`
   const reasons: readonly (readonly [number, string])[] = [
     [encoded, `with a schema id in the ${part} (add --decode; for a binary number, ${format})`],
-    [
-      undecodable,
-      `whose ${part} failed to decode (these pass the condition, because they may match)`,
-    ],
+    [undecodable, `whose ${part} failed to decode (these pass the condition, because they may match)`],
     [binary, `with a binary ${part} (add ${format})`],
-    [
-      notJson,
-      `whose ${part} is not JSON with fields (${OPTIONS[part]} ${whole} compares the whole ${part})`,
-    ],
-    [
-      noField,
-      `without that field${similarPath === undefined ? '' : ` (did you mean ${similarPath}?)`}`,
-    ],
+    [notJson, `whose ${part} is not JSON with fields (${OPTIONS[part]} ${whole} compares the whole ${part})`],
+    [noField, `without that field${similarPath === undefined ? '' : ` (did you mean ${similarPath}?)`}`],
     [notComparable, `where the field cannot be compared with that value (it is ${example})`],
   ]
   const other =

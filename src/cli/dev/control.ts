@@ -37,16 +37,11 @@ interface Answer {
 
 export function listenForControl(
   http: Http,
-  options: {
-    readonly cluster: DevCluster
-    readonly token: string
-    readonly supervisor: DevStatus['supervisor']
-  },
+  options: { readonly cluster: DevCluster; readonly token: string; readonly supervisor: DevStatus['supervisor'] },
 ): Promise<NetListener> {
   return http.listen({ host: HOST, port: 0 }, async (request) => {
     const asked = requestOf(request, options.token)
-    if (asked === undefined)
-      return json(403, { error: { message: 'invalid control request or token', exitCode: 1 } })
+    if (asked === undefined) return json(403, { error: { message: 'invalid control request or token', exitCode: 1 } })
     try {
       return json(200, await perform(asked, options))
     } catch (error) {

@@ -43,13 +43,10 @@ export class DevCluster {
 
   constructor(world: DevClusterWorld, { nodes, command, restart }: DevClusterOptions) {
     const refused = Promise.withResolvers<Failure>()
-    const onRefused = (words: string): void =>
-      refused.resolve(usage(words.replace(/^chronik: /, '')))
+    const onRefused = (words: string): void => refused.resolve(usage(words.replace(/^chronik: /, '')))
     this.#world = world
     this.refused = refused.promise
-    this.nodes = nodes.map(
-      (layout) => new DevNode(world, { layout, command: command(layout), restart, onRefused }),
-    )
+    this.nodes = nodes.map((layout) => new DevNode(world, { layout, command: command(layout), restart, onRefused }))
   }
 
   start(): void {
@@ -62,12 +59,7 @@ export class DevCluster {
         const { kafka, raft, http, dataDir, logPath } = node.layout
         const status = node.status
         const notReady = status.state === 'up' ? await this.#notReady(http) : status.state
-        return {
-          ...status,
-          ...{ kafka, raft, http, dataDir, log: logPath },
-          ready: notReady === null,
-          notReady,
-        }
+        return { ...status, ...{ kafka, raft, http, dataDir, log: logPath }, ready: notReady === null, notReady }
       }),
     )
   }
@@ -88,9 +80,7 @@ export class DevCluster {
   async act(action: DevAction, nodeIds: readonly number[]): Promise<DevNodeStatus[]> {
     const nodes = nodeIds.map((id) => this.#node(id))
     const results = await Promise.allSettled(nodes.map(async (node) => node[action]()))
-    const failures = results.flatMap((result) =>
-      result.status === 'rejected' ? [result.reason as unknown] : [],
-    )
+    const failures = results.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
     const defect = failures.find((failure) => !(failure instanceof Failure))
     if (defect !== undefined) throw defect
     if (failures.length > 0) {

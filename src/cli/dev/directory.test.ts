@@ -29,8 +29,7 @@ function directory(name: string, ...content: readonly string[]): DevDirectory {
 const sure = { sure: true, ask: undefined, say: () => undefined }
 
 function failure(exitCode: 1 | 2, message: RegExp) {
-  return (error: unknown) =>
-    error instanceof Failure && error.exitCode === exitCode && message.test(error.message)
+  return (error: unknown) => error instanceof Failure && error.exitCode === exitCode && message.test(error.message)
 }
 
 test('the number of nodes is what the directory holds', async () => {
@@ -69,10 +68,7 @@ test('the note is for its user alone, and a damaged one is named', async () => {
   assert.equal(statSync(join(noted.path, 'dev.json')).mode & 0o777, 0o600)
   for (const text of ['', '{}', '{"version":2,"nodes":3}', '[]', '{"version":1}']) {
     writeFileSync(join(noted.path, 'dev.json'), text)
-    await assert.rejects(
-      noted.readNote(),
-      failure(1, /dev\.json is corrupt or from another version/),
-    )
+    await assert.rejects(noted.readNote(), failure(1, /dev\.json is corrupt or from another version/))
   }
   assert.equal(await directory('nothing').readNote(), undefined)
 })
@@ -88,17 +84,10 @@ test('two supervisors do not share a directory', async () => {
 test('reset deletes the cluster, or a single node, and nothing else', async () => {
   const cluster = directory(
     'reset-cluster',
-    ...[
-      'node-1/checkpoint',
-      'node-1/logs/x/0.log',
-      'node-2/journal/1',
-      'node-1.log',
-      'node-1.log.1',
-    ],
+    ...['node-1/checkpoint', 'node-1/logs/x/0.log', 'node-2/journal/1', 'node-1.log', 'node-1.log.1'],
     ...['dev.json', 'lock'],
   )
-  const left = async (path: string) =>
-    (await disk.list(path)).map(({ name }) => name).filter((name) => name !== 'lock')
+  const left = async (path: string) => (await disk.list(path)).map(({ name }) => name).filter((name) => name !== 'lock')
   await cluster.reset(sure)
   assert.deepEqual(await left(cluster.path), [])
   const single = directory('reset-single', 'checkpoint', 'logs/x')

@@ -34,10 +34,7 @@ export class DevDirectory {
   readonly #self: string
 
   /** `self` is how a person runs this program. */
-  constructor(
-    path: string,
-    world: { readonly disk: Disk; readonly files: PrivateFiles; readonly self: string },
-  ) {
+  constructor(path: string, world: { readonly disk: Disk; readonly files: PrivateFiles; readonly self: string }) {
     this.path = path
     this.#self = world.self
     this.#disk = world.disk

@@ -5,23 +5,10 @@ import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
 import { gather } from '../options-gather.ts'
 import { startOptions } from '../options-start.ts'
-import {
-  type LayoutOptions,
-  layoutOf,
-  nodeEnvironment,
-  startArguments,
-  withReports,
-} from './layout.ts'
+import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withReports } from './layout.ts'
 
 const layout = (some: Partial<LayoutOptions> = {}) =>
-  layoutOf({
-    nodes: 3,
-    directory: '/d',
-    kafkaPort: 9092,
-    raftPort: 9192,
-    httpPort: 6092,
-    ...some,
-  })
+  layoutOf({ nodes: 3, directory: '/d', kafkaPort: 9092, raftPort: 9192, httpPort: 6092, ...some })
 
 test('every node is told the same of all, and its own of itself', () => {
   const nodes = layout()
@@ -32,9 +19,7 @@ test('every node is told the same of all, and its own of itself', () => {
   const { '--set': sets, ...settings } = flags
   assert.deepEqual(sets, ['a=1', 'b=2'])
   // As the start command reads them.
-  const options = startOptions(
-    gather({ flags: settings, sets: [], environment: {}, file: undefined }),
-  )
+  const options = startOptions(gather({ flags: settings, sets: [], environment: {}, file: undefined }))
   assert.equal(options.nodeId, 2)
   assert.equal(options.dataDir, '/d/node-2')
   assert.deepEqual(options.listeners, [{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9093 }])

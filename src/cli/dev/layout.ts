@@ -116,9 +116,7 @@ const decided = [
 export function nodeEnvironment(
   ours: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
-  const left = new Set(
-    settings.filter(({ key }) => decided.includes(key)).map(({ environment }) => environment),
-  )
+  const left = new Set(settings.filter(({ key }) => decided.includes(key)).map(({ environment }) => environment))
   return Object.fromEntries(Object.entries(ours).filter(([name]) => !left.has(name)))
 }
 

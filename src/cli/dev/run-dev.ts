@@ -30,12 +30,7 @@ const READY_POLL_MS = 50
 /** After that, it is said what is waited for. */
 const READY_PATIENCE_MS = 10_000
 
-export async function runDev(
-  world: DevWorld,
-  env: Env,
-  directory: DevDirectory,
-  options: RunOptions,
-): Promise<void> {
+export async function runDev(world: DevWorld, env: Env, directory: DevDirectory, options: RunOptions): Promise<void> {
   const lock = await directory.lock()
   try {
     const before = await directory.readNote()
@@ -100,14 +95,8 @@ async function startCluster(
   let stopping = false
   const failed = Promise.withResolvers<Error>()
   void cluster.refused.then(failed.resolve)
-  const announced = announce(
-    world,
-    env,
-    cluster,
-    { directory, kept, secure: access?.path },
-    () => stopping,
-  ).catch((error: unknown) =>
-    failed.resolve(error instanceof Error ? error : new Error(String(error))),
+  const announced = announce(world, env, cluster, { directory, kept, secure: access?.path }, () => stopping).catch(
+    (error: unknown) => failed.resolve(error instanceof Error ? error : new Error(String(error))),
   )
   return {
     failed: failed.promise,
@@ -143,10 +132,7 @@ async function checkPorts(
         await new Promise<void>((resolve) => void env.timers.after(PORT_RETRY_MS, resolve))
         continue
       }
-      const why =
-        failure.code === 'EADDRINUSE'
-          ? 'is in use by another program; stop that program'
-          : failure.message
+      const why = failure.code === 'EADDRINUSE' ? 'is in use by another program; stop that program' : failure.message
       throw new Failure(
         `${hostPort(address)}, for ${what} of node ${nodeId}, ${why}, or give other ports with ${flag}`,
         { cause: failure },
@@ -155,10 +141,7 @@ async function checkPorts(
   }
 }
 
-async function probe(
-  { network }: Pick<Env, 'network'>,
-  address: NodeLayout['kafka'],
-): Promise<NetError | undefined> {
+async function probe({ network }: Pick<Env, 'network'>, address: NodeLayout['kafka']): Promise<NetError | undefined> {
   try {
     const listener = await network.listen(address, (connection) => {
       connection.start({ onData: () => undefined, onClose: () => undefined })
@@ -184,9 +167,7 @@ async function announce(
   let told = false
   while (!isOver()) {
     const report = await cluster.report()
-    const waited = report.filter(
-      ({ ready, state }) => !ready && !['killed', 'stopped'].includes(state),
-    )
+    const waited = report.filter(({ ready, state }) => !ready && !['killed', 'stopped'].includes(state))
     if (isOver()) return
     if (waited.length === 0) return world.print(devBanner(world, cluster, about))
     if (!told && env.clock.monotonicMs() > impatientMs) {

@@ -2,13 +2,7 @@
 
 import { hostPort } from '../../base/hosts.ts'
 import { randomText } from '../../env/node/random-text.ts'
-import {
-  ADMIN,
-  CONFIG_FILE,
-  FIRST_USER_FILE,
-  nodeFiles,
-  type SharedSecrets,
-} from '../secure/node-config.ts'
+import { ADMIN, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, type SharedSecrets } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { bootstrapOf, type NodeLayout } from './layout.ts'
 

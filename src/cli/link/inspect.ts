@@ -48,21 +48,12 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
     for (const text of await unmatchedPatterns(given, 'topic', scope.source)) checker.problem(text)
     for (const text of await unmatchedPatterns(given, 'exclude', scope.source)) checker.warn(text)
     const groups = copies(given, 'groups') ? await checker.groups() : null
-    const counts: Record<LinkPart, number | null> = {
-      groups,
-      acls: null,
-      quotas: null,
-      schemas: null,
-    }
+    const counts: Record<LinkPart, number | null> = { groups, acls: null, quotas: null, schemas: null }
     for (const part of metadataParts(given)) {
       try {
-        const { count, problems, refusal } = await syncPart(world, given, scope, {
-          part,
-          dryRun: true,
-        })
+        const { count, problems, refusal } = await syncPart(world, given, scope, { part, dryRun: true })
         counts[part] = count
-        if (part === 'acls' && refusal !== undefined)
-          checker.problem(partFailure(part, refusal).message)
+        if (part === 'acls' && refusal !== undefined) checker.problem(partFailure(part, refusal).message)
         for (const { message } of remarksOf(itemized(problems), 'error')) checker.problem(message)
         for (const { message } of remarksOf(itemized(problems), 'warning')) checker.warn(message)
       } catch (error) {
@@ -81,10 +72,7 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
       )
     }
     const { findings } = checker
-    const { problem: problems = [], warning: warnings = [] } = Object.groupBy(
-      findings,
-      ({ severity }) => severity,
-    )
+    const { problem: problems = [], warning: warnings = [] } = Object.groupBy(findings, ({ severity }) => severity)
     const size = topics.some(({ bytes }) => bytes === null)
       ? ''
       : ` (${bytesText(sumOf(topics, ({ bytes }) => bytes))} per replica)`
@@ -97,28 +85,21 @@ export function checkAction(world: LinkWorld, given: LinkGiven): Promise<void> {
       ...NOUNS.flatMap(([part, noun]) => (counts[part] === null ? [] : plural(counts[part], noun))),
     ]
     const { sourceClusterId } = scope
-    await print(
-      world,
-      given,
-      { ok: problems.length === 0, sourceClusterId, topics, ...counts, findings },
-      [
-        textTable(
-          ['topic', 'partitions', 'records', 'size'],
-          topics.map(({ topic, partitions, records, bytes }) => [
-            topic,
-            partitions,
-            records,
-            bytes === null ? '-' : bytesText(bytes),
-          ]),
-        ),
-        `To copy from cluster ${sourceClusterId}: ${amounts.join(', ')}.`,
-        remarksText('Warnings', warnings),
-        remarksText('Problems', problems) ||
-          'No problems. Run "chronik link start" with the same options.',
-      ],
-    )
-    if (problems.length > 0)
-      throw new Failure(`the check found ${plural(problems.length, 'problem')}`)
+    await print(world, given, { ok: problems.length === 0, sourceClusterId, topics, ...counts, findings }, [
+      textTable(
+        ['topic', 'partitions', 'records', 'size'],
+        topics.map(({ topic, partitions, records, bytes }) => [
+          topic,
+          partitions,
+          records,
+          bytes === null ? '-' : bytesText(bytes),
+        ]),
+      ),
+      `To copy from cluster ${sourceClusterId}: ${amounts.join(', ')}.`,
+      remarksText('Warnings', warnings),
+      remarksText('Problems', problems) || 'No problems. Run "chronik link start" with the same options.',
+    ])
+    if (problems.length > 0) throw new Failure(`the check found ${plural(problems.length, 'problem')}`)
   })
 }
 
@@ -136,19 +117,14 @@ export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> 
     const problems = currentProblems(reports, all, world.env.clock.nowMs())
     const unreported = unreportedSources(links.filter(isLinked), reports)
     const topics = links.map((link) => linkStatusOf(link, world.env.clock.nowMs()))
-    const rows = topics.map(
-      ({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
-        ...[topic, state, partitions, lagRecords ?? '-'],
-        ...[lagSeconds === null ? '-' : lagText(lagSeconds), sourceClusterId],
-      ],
-    )
+    const rows = topics.map(({ topic, state, partitions, lagRecords, lagSeconds, sourceClusterId }) => [
+      ...[topic, state, partitions, lagRecords ?? '-'],
+      ...[lagSeconds === null ? '-' : lagText(lagSeconds), sourceClusterId],
+    ])
     await print(world, given, { topics, problems, unreportedSources: unreported }, [
       rows.length === 0
         ? 'No linked topics.'
-        : textTable(
-            ['topic', 'state', 'partitions', 'lag (records)', 'lag (time)', 'source'],
-            rows,
-          ),
+        : textTable(['topic', 'state', 'partitions', 'lag (records)', 'lag (time)', 'source'], rows),
       remarksText('Problems', [...problemsOf(topics), ...remarksOf(problems, 'error')]),
       remarksText('Warnings', [
         ...remarksOf(problems, 'warning'),
@@ -162,14 +138,10 @@ export function statusAction(world: LinkWorld, given: LinkGiven): Promise<void> 
 export function verifyAction(world: LinkWorld, given: LinkGiven): Promise<void> {
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatched(world, given, scope.source)
-    const topics = await verifyLink(scope, (done, total) =>
-      world.progress?.(`${done} of ${total} partitions`),
-    )
+    const topics = await verifyLink(scope, (done, total) => world.progress?.(`${done} of ${total} partitions`))
     world.progress?.('')
     if (topics.length === 0) throw new Failure('no topic matches, so nothing was compared')
-    const differences = topics.flatMap(({ topic, differences: all }) =>
-      all.map((one) => ({ topic, ...one })),
-    )
+    const differences = topics.flatMap(({ topic, differences: all }) => all.map((one) => ({ topic, ...one })))
     const notCompared = sumOf(topics, (topic) => topic.notCompared)
     const rows = topics.map((one) => [
       ...[one.topic, one.equalRecords, one.notCompared],
@@ -182,7 +154,6 @@ export function verifyAction(world: LinkWorld, given: LinkGiven): Promise<void> 
         ? ''
         : `Not compared: ${plural(notCompared, 'offset')} beyond the end of the copy or behind an open transaction.`,
     ])
-    if (differences.length > 0)
-      throw new Failure(`found ${plural(differences.length, 'difference')}`)
+    if (differences.length > 0) throw new Failure(`found ${plural(differences.length, 'difference')}`)
   })
 }

@@ -29,15 +29,7 @@ export function metadataParts(given: LinkGiven): SyncedPart[] {
   return (['acls', 'quotas', ...schemas] as const).filter((part) => copies(given, part))
 }
 
-const OPERATING_ERRORS = [
-  Failure,
-  LinkError,
-  KafkaError,
-  RequestError,
-  ClientError,
-  ProduceError,
-  BadBatchError,
-]
+const OPERATING_ERRORS = [Failure, LinkError, KafkaError, RequestError, ClientError, ProduceError, BadBatchError]
 
 /** The names of this source's topics here. */
 export async function topicPhases({
@@ -73,12 +65,7 @@ export async function syncPart(
   scope: LinkScope,
   options: PartOptions,
 ): Promise<SyncResult> {
-  const {
-    part,
-    dryRun = false,
-    namesPending = false,
-    completion = new LinkCompletion(scope),
-  } = options
+  const { part, dryRun = false, namesPending = false, completion = new LinkCompletion(scope) } = options
   const { destination, sourceClusterId } = scope
   try {
     if (completion.isComplete) return NOTHING
@@ -98,21 +85,17 @@ export async function syncPart(
       return await syncSchemas(world, given, scope, { ...round, dryRun: dryRun || isFinished })
     } finally {
       // A promotion may have ended IMPORT mode just before this round entered it again.
-      if (hasChanged && (await topicPhases(scope)).isFinished)
-        await releaseRegistry(world, given, scope)
+      if (hasChanged && (await topicPhases(scope)).isFinished) await releaseRegistry(world, given, scope)
     }
   } catch (error) {
     if (error instanceof Overtaken) return syncPart(world, given, scope, { ...options, completion })
     if (error instanceof Failure && error.exitCode === 2) throw error
-    if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type))
-      throw error
+    if (!(error instanceof Error) || !OPERATING_ERRORS.some((type) => error instanceof type)) throw error
     throw partFailure(part, error.message, error)
   }
 }
 
 export function partFailure(part: SyncedPart, reason: string, cause?: unknown): Failure {
   const name = part === 'acls' ? 'ACLs' : part
-  return new Failure(`${name} can't be copied (--skip ${part} leaves them out): ${reason}`, {
-    cause,
-  })
+  return new Failure(`${name} can't be copied (--skip ${part} leaves them out): ${reason}`, { cause })
 }

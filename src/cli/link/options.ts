@@ -17,13 +17,7 @@ import { describeLinksApi } from '../../protocol/messages/link.ts'
 import { sha256Text } from '../../security/sha256.ts'
 import { type AdminAccess, withHttp } from '../admin-client.ts'
 import type { BackupWorld } from '../backup-options.ts'
-import {
-  type AccessOptions,
-  collect,
-  timeoutMsOf,
-  withAccess,
-  withCluster,
-} from '../cluster-access.ts'
+import { type AccessOptions, collect, timeoutMsOf, withAccess, withCluster } from '../cluster-access.ts'
 import { explained } from '../cluster-errors.ts'
 import { type CommandConfig, readCommandConfig } from '../command-config.ts'
 
@@ -55,11 +49,7 @@ export function withSource(command: Command): Command {
 
 export function withTopics(command: Command): Command {
   return withAccess(command)
-    .option(
-      '--topic <pattern>',
-      'only these topics; * matches any text; repeatable (default: all)',
-      collect,
-    )
+    .option('--topic <pattern>', 'only these topics; * matches any text; repeatable (default: all)', collect)
     .option('--exclude <pattern>', 'leave out these topics; repeatable', collect)
     .option('--json', 'print JSON')
 }
@@ -74,8 +64,7 @@ export function withMetadata(command: Command): Command {
     .option('--skip <parts>', `do not copy these, comma-separated: ${PARTS.join(', ')}`, addParts)
 }
 
-export const REGISTRY_LOGIN_HINT =
-  'set basic.auth.user.info=USER:PASSWORD in the --from-config file'
+export const REGISTRY_LOGIN_HINT = 'set basic.auth.user.info=USER:PASSWORD in the --from-config file'
 
 /** Checked at once, because a later message may repeat the command line. */
 function checkedRegistryUrl(text: string): string {
@@ -123,21 +112,14 @@ export async function unmatchedPatterns(
   return patterns.flatMap((text) => {
     const pattern = patternOf([text], `--${option}`)
     if (topics.some(({ name }) => pattern.test(name))) return []
-    const hint = text.includes('.*')
-      ? `; it is not a regular expression, so try '${text.replaceAll('.*', '*')}'`
-      : ''
+    const hint = text.includes('.*') ? `; it is not a regular expression, so try '${text.replaceAll('.*', '*')}'` : ''
     return `--${option} '${text}' matches no topic of the source${hint}`
   })
 }
 
-export async function warnOfUnmatched(
-  world: LinkWorld,
-  given: LinkGiven,
-  source: Cluster,
-): Promise<void> {
+export async function warnOfUnmatched(world: LinkWorld, given: LinkGiven, source: Cluster): Promise<void> {
   for (const option of ['topic', 'exclude'] as const) {
-    for (const message of await unmatchedPatterns(given, option, source))
-      world.say(`warning: ${message}`)
+    for (const message of await unmatchedPatterns(given, option, source)) world.say(`warning: ${message}`)
   }
 }
 
@@ -152,17 +134,12 @@ function patternOf(texts: readonly string[], flag: string): RegExp {
   return new RegExp(`^(?:${patterns.join('|').replaceAll('.', '\\.').replaceAll(/\*+/g, '.*')})$`)
 }
 
-export async function sourceConfigOf(
-  world: LinkWorld,
-  { fromConfig }: LinkGiven,
-): Promise<CommandConfig | undefined> {
+export async function sourceConfigOf(world: LinkWorld, { fromConfig }: LinkGiven): Promise<CommandConfig | undefined> {
   if (fromConfig === undefined) return undefined
   const config = await readCommandConfig(fromConfig, world.readFile)
   const unused = config.names.find((name) => /^(ssl|sasl)\./.test(name))
   if (unused !== undefined && config.text('security.protocol') === '') {
-    throw usage(
-      `${fromConfig}: ${unused} has no effect without security.protocol; set it, for example to SASL_SSL`,
-    )
+    throw usage(`${fromConfig}: ${unused} has no effect without security.protocol; set it, for example to SASL_SSL`)
   }
   return config
 }
@@ -191,10 +168,7 @@ export async function withBothClusters<T>(
   const config = await sourceConfigOf(world, given)
   const from = given.from ?? config?.bootstrap
   if (from === undefined) throw usage('name the source cluster with --from host:port')
-  const bootstrap = parseAddresses(
-    from,
-    given.from === undefined ? `${given.fromConfig}: bootstrap.servers` : '--from',
-  )
+  const bootstrap = parseAddresses(from, given.from === undefined ? `${given.fromConfig}: bootstrap.servers` : '--from')
   const source = new Cluster(world.env, {
     ...config?.connection,
     bootstrap,
@@ -246,12 +220,9 @@ async function identify(source: Cluster): Promise<string> {
   const connection = await source.anyConnection()
   const clusterId = await clusterIdOf(source)
   const isRecent =
-    (connection.versionOf(fetch) ?? 0) >= FETCH_VERSION_MIN &&
-    connection.versionOf(describeCluster) !== undefined
+    (connection.versionOf(fetch) ?? 0) >= FETCH_VERSION_MIN && connection.versionOf(describeCluster) !== undefined
   if (clusterId !== null && isRecent) return clusterId
-  throw new Failure(
-    'it lacks APIs of Kafka 2.8, which a link needs; upgrade it, or use MirrorMaker 2',
-  )
+  throw new Failure('it lacks APIs of Kafka 2.8, which a link needs; upgrade it, or use MirrorMaker 2')
 }
 
 function sourceFailure(error: unknown, where: string, config: CommandConfig | undefined): unknown {
@@ -261,7 +232,5 @@ function sourceFailure(error: unknown, where: string, config: CommandConfig | un
     usesSasl: config?.connection.login !== undefined,
     flags: { config: '--from-config', noListener: 'check --from' },
   })
-  return failure instanceof Failure
-    ? new Failure(`the source: ${failure.message}`, { cause: error })
-    : failure
+  return failure instanceof Failure ? new Failure(`the source: ${failure.message}`, { cause: error }) : failure
 }

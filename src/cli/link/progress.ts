@@ -22,17 +22,13 @@ function summaryOf(progress: LinkProgress, nowMs: number) {
     ...{ topics, copiedBytes, copiedRecords, groups, promotedTopics },
     state: topics.length === 0 ? 'idle' : isCopying ? 'copying' : 'following',
     lagRecords: sumOf(running, ({ lagRecords }) => lagRecords),
-    lagSeconds: isCopying
-      ? null
-      : running.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
+    lagSeconds: isCopying ? null : running.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),
     stoppedTopics: topics.length - running.length,
     skippedTopics: progress.skippedTopics.size,
     /** The kinds of metadata of which something is missing or stale. */
     incomplete: [
       ...new Set(
-        progress.problems.flatMap(({ kind, severity }) =>
-          severity === 'error' && kind !== 'topic' ? kind : [],
-        ),
+        progress.problems.flatMap(({ kind, severity }) => (severity === 'error' && kind !== 'topic' ? kind : [])),
       ),
     ],
   }
@@ -61,10 +57,7 @@ export class LinkProgressReport {
     if (this.#samples.push({ copiedBytes, lagRecords, atMs }) > SAMPLES_MAX) this.#samples.shift()
     const seconds = (atMs - oldest.atMs) / 1000
     const bytesPerSecond = Math.round((copiedBytes - oldest.copiedBytes) / seconds)
-    if (this.#isJson)
-      return output.write(
-        `${JSON.stringify({ ...summary, topics: topics.length, bytesPerSecond })}\n`,
-      )
+    if (this.#isJson) return output.write(`${JSON.stringify({ ...summary, topics: topics.length, bytesPerSecond })}\n`)
     const text = textOf(summary, bytesPerSecond, (oldest.lagRecords - lagRecords) / seconds)
     if (overwrite !== undefined) return overwrite(text)
     const state = [
@@ -75,8 +68,7 @@ export class LinkProgressReport {
       summary.skippedTopics,
       ...summary.incomplete,
     ].join()
-    const dueMs =
-      this.#lastLine.atMs + (summary.state === 'copying' ? LINE_MS.copying : LINE_MS.otherwise)
+    const dueMs = this.#lastLine.atMs + (summary.state === 'copying' ? LINE_MS.copying : LINE_MS.otherwise)
     if (state === this.#lastLine.state && atMs < dueMs) return
     this.#lastLine = { state, atMs }
     say(text)
@@ -85,20 +77,14 @@ export class LinkProgressReport {
 
 /** `gain`: the records by which the lag shrinks in a second. */
 function textOf(summary: Summary, bytesPerSecond: number, gain: number): string {
-  const { state, topics, lagRecords, lagSeconds, promotedTopics, stoppedTopics, skippedTopics } =
-    summary
-  const others = Object.entries({
-    promoted: promotedTopics,
-    stopped: stoppedTopics,
-    skipped: skippedTopics,
-  })
+  const { state, topics, lagRecords, lagSeconds, promotedTopics, stoppedTopics, skippedTopics } = summary
+  const others = Object.entries({ promoted: promotedTopics, stopped: stoppedTopics, skipped: skippedTopics })
     .map(([word, count]) => (count === 0 ? '' : `; ${plural(count, 'topic')} ${word}`))
     .concat(summary.incomplete.map((kind) => `; ${KIND_TITLES[kind]} incomplete`))
     .join('')
   if (state === 'idle') return `no topic to copy${others}`
   const records = plural(lagRecords, 'record')
   const left = gain > 0 ? ` (${timeLeftText(lagRecords / gain)})` : ''
-  const lag =
-    lagSeconds === null ? `${records} left${left}` : `lag ${records}, ${lagText(lagSeconds)}`
+  const lag = lagSeconds === null ? `${records} left${left}` : `lag ${records}, ${lagText(lagSeconds)}`
   return `${state} ${plural(topics.length, 'topic')}: ${bytesText(summary.copiedBytes)} at ${bytesText(bytesPerSecond)}/s, ${lag}${others}`
 }

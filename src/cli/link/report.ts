@@ -55,25 +55,18 @@ export const general = (message: string): TopicRemark => ({ topic: null, message
 
 function problemText({ kind, message, names, count }: ReportedProblem): string {
   const more = count > names.length ? ` and ${count - names.length} more` : ''
-  const items =
-    count === 0 ? '' : ` (${names.join(kind === 'acl' || kind === 'quota' ? '; ' : ', ')}${more})`
+  const items = count === 0 ? '' : ` (${names.join(kind === 'acl' || kind === 'quota' ? '; ' : ', ')}${more})`
   return `${KIND_TITLES[kind] ?? kind}${items}: ${message}`
 }
 
-export const remarksOf = (
-  problems: readonly ReportedProblem[],
-  severity: 'error' | 'warning',
-): TopicRemark[] =>
+export const remarksOf = (problems: readonly ReportedProblem[], severity: 'error' | 'warning'): TopicRemark[] =>
   problems
     .filter((one) => (one.severity === 'error') === (severity === 'error'))
     .map((one) => general(problemText(one)))
 
 /** For problems that are in memory, where none has to be left out. */
 export function itemized(problems: readonly LinkProblem[]): ReportedProblem[] {
-  const groups = Map.groupBy(
-    problems,
-    ({ kind, severity, message }) => `${kind} ${severity} ${message}`,
-  )
+  const groups = Map.groupBy(problems, ({ kind, severity, message }) => `${kind} ${severity} ${message}`)
   return Array.from(groups.values(), (same) => {
     const { kind, severity, message } = same[0]!
     const names = same.flatMap(({ name }) => name ?? [])
@@ -87,8 +80,7 @@ export const problemsOf = (topics: readonly LinkStatus[]): TopicRemark[] =>
 export const sumOf = <T>(items: readonly T[], amountOf: (item: T) => number | null): number =>
   items.reduce((sum, item) => sum + (amountOf(item) ?? 0), 0)
 
-export const lagText = (seconds: number): string =>
-  seconds < 10 ? `${seconds.toFixed(1)} s` : timeLeftText(seconds)
+export const lagText = (seconds: number): string => (seconds < 10 ? `${seconds.toFixed(1)} s` : timeLeftText(seconds))
 
 export const topicsText = (topics: readonly { readonly partitions: number }[]): string =>
   `${plural(topics.length, 'topic')} with ${plural(

@@ -9,8 +9,7 @@ import { sourceRegistry } from './schemas.ts'
 const { certificate } = new TestAuthority('authority')
 
 function open(properties: string) {
-  const readFile = async (path: string): Promise<Uint8Array> =>
-    path === 'ca' ? certificate : Buffer.from(properties)
+  const readFile = async (path: string): Promise<Uint8Array> => (path === 'ca' ? certificate : Buffer.from(properties))
   const given = { fromConfig: 'source', fromRegistry: 'https://127.0.0.1' }
   return sourceRegistry({ readFile } as LinkWorld, given as LinkGiven)
 }

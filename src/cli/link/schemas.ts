@@ -20,8 +20,7 @@ const RELEASED = 'released'
 const NOT_FOLLOWED =
   'the registry here has accepted schemas since a promotion, so the link does not lock it again; use "chronik schema import"'
 const USER_INFO = 'basic.auth.user.info'
-const SECURITY_PROPERTY =
-  /^(schema\.registry\.(ssl|proxy)|(schema\.registry\.)?(basic|bearer)\.auth)\./
+const SECURITY_PROPERTY = /^(schema\.registry\.(ssl|proxy)|(schema\.registry\.)?(basic|bearer)\.auth)\./
 const SUPPORTED: ReadonlySet<string> = new Set([
   USER_INFO,
   'ssl.enabled.protocols',
@@ -37,12 +36,9 @@ const ONLY_VALUES: ReadonlyMap<string, string> = new Map([
 function checkProperty(path: string, property: string, value: string): void {
   const name = property.replace(/^schema\.registry\./, '')
   const only = ONLY_VALUES.get(name)
-  if (!SECURITY_PROPERTY.test(property) || SUPPORTED.has(name) || value.toUpperCase() === only)
-    return
+  if (!SECURITY_PROPERTY.test(property) || SUPPORTED.has(name) || value.toUpperCase() === only) return
   const problem = only === undefined ? 'is not supported' : `must be ${only}`
-  throw usage(
-    `${path}: ${withoutSecret(property)} ${problem} for the source's registry; see "Schemas" in docs/link.md`,
-  )
+  throw usage(`${path}: ${withoutSecret(property)} ${problem} for the source's registry; see "Schemas" in docs/link.md`)
 }
 
 /** Its credentials and TLS settings have the names that Confluent's serializers use. */
@@ -60,8 +56,7 @@ export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promis
     userInfo: own(USER_INFO) || text(USER_INFO) || undefined,
     tls,
     hints: {
-      address:
-        "check --from-registry; the URL of a Chronik node's HTTP port ends in /schema-registry",
+      address: "check --from-registry; the URL of a Chronik node's HTTP port ends in /schema-registry",
       login: `the source's registry requires authentication; ${REGISTRY_LOGIN_HINT}`,
       truststore: ' (set schema.registry.ssl.truststore.location in the --from-config file)',
     },
@@ -69,11 +64,7 @@ export async function sourceRegistry(world: LinkWorld, given: LinkGiven): Promis
 }
 
 /** --http has a default, which may lead to another cluster, even to the source. */
-async function ownRegistry(
-  world: LinkWorld,
-  given: LinkGiven,
-  { destination }: Scope,
-): Promise<RegistryClient> {
+async function ownRegistry(world: LinkWorld, given: LinkGiven, { destination }: Scope): Promise<RegistryClient> {
   const { clusterId } = await (await AdminClient.open(world, given)).status()
   if (clusterId !== (await destination.refresh([])).clusterId) {
     throw usage(
@@ -89,10 +80,7 @@ export async function syncSchemas(
   scope: Scope,
   { promoted, dryRun, beforeChange }: SyncOptions,
 ): Promise<SyncResult> {
-  const registries = {
-    source: await sourceRegistry(world, given),
-    target: await ownRegistry(world, given, scope),
-  }
+  const registries = { source: await sourceRegistry(world, given), target: await ownRegistry(world, given, scope) }
   const ledger = await Ledger.read(scope, 'registry')
   const isReleased = promoted.length > 0 && ledger.has(RELEASED)
   const problems: LinkProblem[] = []
@@ -110,8 +98,7 @@ export async function syncSchemas(
       await ledger.keepOnly([IMPORT_MODE])
     },
   })
-  if (isReleased && imported > 0)
-    note('error', null, `${plural(imported, 'version')} not copied: ${NOT_FOLLOWED}`)
+  if (isReleased && imported > 0) note('error', null, `${plural(imported, 'version')} not copied: ${NOT_FOLLOWED}`)
   const errors = problems.map(({ message }) => message)
   for (const line of notCopied) note('warning', null, line)
   return {
@@ -125,11 +112,7 @@ export const holdsRegistry = async (scope: Scope): Promise<boolean> =>
   (await Ledger.read(scope, 'registry')).has(IMPORT_MODE)
 
 /** Lets clients register schemas here. */
-export async function releaseRegistry(
-  world: LinkWorld,
-  given: LinkGiven,
-  scope: Scope,
-): Promise<void> {
+export async function releaseRegistry(world: LinkWorld, given: LinkGiven, scope: Scope): Promise<void> {
   try {
     const registry = await ownRegistry(world, given, scope)
     const { mode } = await registry.get<{ mode: string }>('/mode')

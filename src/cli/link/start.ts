@@ -14,13 +14,7 @@ import { bytesText, plural } from '../amounts.ts'
 import { serveMetrics } from '../metrics-listener.ts'
 import { parseRate } from '../scaling/moving.ts'
 import { KIND_OF_PART, metadataParts, partFailure, type SyncedPart, syncPart } from './metadata.ts'
-import {
-  copies,
-  type LinkGiven,
-  type LinkWorld,
-  warnOfUnmatched,
-  withBothClusters,
-} from './options.ts'
+import { copies, type LinkGiven, type LinkWorld, warnOfUnmatched, withBothClusters } from './options.ts'
 import { PROGRESS_INTERVAL_MS, LinkProgressReport } from './progress.ts'
 
 export interface StartGiven extends LinkGiven {
@@ -40,12 +34,7 @@ export function linkOptionsOf(world: LinkWorld, given: LinkGiven, scope: LinkSco
   }
   const log = createLogger({ json: given.json === true, write })
   const planner = new TopicPlanner(scope)
-  return {
-    ...scope,
-    log,
-    copiesGroups: copies(given, 'groups'),
-    planTopics: (topics) => planner.plan(topics),
-  }
+  return { ...scope, log, copiesGroups: copies(given, 'groups'), planTopics: (topics) => planner.plan(topics) }
 }
 
 export function startAction(world: LinkWorld, given: StartGiven): Promise<void> {
@@ -53,8 +42,7 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
   return withBothClusters(world, given, async (scope) => {
     await warnOfUnmatched(world, given, scope.source)
     const options = linkOptionsOf(world, given, scope)
-    for (const { topic, message } of (await findLeftBehind(scope)).shadowed)
-      options.log.warn(message, { topic })
+    for (const { topic, message } of (await findLeftBehind(scope)).shadowed) options.log.warn(message, { topic })
     const link = new LinkRun({ ...options, bytesPerSecondMax })
     const parts = metadataParts(given)
     const { clock } = world.env
@@ -70,11 +58,7 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
     declareLinkMetrics(
       metrics,
       () => link.progress,
-      () =>
-        followed.map((part) => [
-          part,
-          !link.completion.isComplete && link.problems.isFailing(KIND_OF_PART[part]),
-        ]),
+      () => followed.map((part) => [part, !link.completion.isComplete && link.problems.isFailing(KIND_OF_PART[part])]),
     )
     const listener = await serveMetrics(world, given, metrics)
     const loops = new Loops(world, link)
@@ -93,8 +77,7 @@ export function startAction(world: LinkWorld, given: StartGiven): Promise<void> 
           } catch (error) {
             if (!(error instanceof Failure)) throw error
             link.problems.failed(KIND_OF_PART[part], error.cause ?? error)
-            if (!loops.isOver && error.message !== logged)
-              options.log.warn(`${error.message}; retrying`)
+            if (!loops.isOver && error.message !== logged) options.log.warn(`${error.message}; retrying`)
             logged = error.message
           }
         })

@@ -3,13 +3,7 @@
 import type { Command } from 'commander'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
-import {
-  isLive,
-  type LinkProblem,
-  type LinkReport,
-  problemsIn,
-  unreportedSources,
-} from '../../base/link-report.ts'
+import { isLive, type LinkProblem, type LinkReport, problemsIn, unreportedSources } from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import { visibleText } from '../../base/visible-text.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -80,11 +74,7 @@ const withoutAdvice = <T extends TopicRemark>(remark: T): T => ({
   message: remark.message.replace(`. ${STOPPED_ADVICE}`, ''),
 })
 
-export function promoteAction(
-  world: LinkWorld,
-  given: SwitchGiven,
-  command: Command,
-): Promise<void> {
+export function promoteAction(world: LinkWorld, given: SwitchGiven, command: Command): Promise<void> {
   const quietMs = positive(given.quietSeconds, '--quiet-seconds') * 1000
   const timeoutMs = positive(given.wait, '--wait') * 1000 + quietMs
   return withBothClusters(world, given, async (scope) => {
@@ -93,16 +83,14 @@ export function promoteAction(
     const chosen = linked.filter(scope.includesTopic)
     const parts = chosen.length === 0 ? [] : await followedParts(given, scope)
     const { notLinked, shadowed, late } = await findLeftBehind(scope)
-    if (chosen.length > 0 && shadowed.length > 0)
-      await refuse(world, given, new PromotionRefused(shadowed))
+    if (chosen.length > 0 && shadowed.length > 0) await refuse(world, given, new PromotionRefused(shadowed))
     const chosenNames = new Set(chosen)
     const chosenScope = { ...scope, includesTopic: (name: string) => chosenNames.has(name) }
     const notes = chosen.length === 0 ? [] : (await userWarnings(scope)).map(general)
     if (given.yes !== true && chosen.length > 0) {
       if (notLinked.length > 0) world.say(`warning: never linked: ${namesText(notLinked)}`)
       const expected = await copyMetadata(world, given, chosenScope, { parts, dryRun: true })
-      for (const { message } of [...notes, ...expected])
-        world.say(`warning: ${visibleText(message)}`)
+      for (const { message } of [...notes, ...expected]) world.say(`warning: ${visibleText(message)}`)
       await confirm(world, {
         question: `Stop copying ${namesText(chosen)}, and accept writes here?`,
         command,
@@ -149,9 +137,7 @@ async function copyMetadata(
   { parts, dryRun }: { readonly parts: readonly SyncedPart[]; readonly dryRun: boolean },
 ): Promise<TopicRemark[]> {
   const found: LinkProblem[] = []
-  const remarks = (given.skip ?? []).map((part) =>
-    general(`${part} were not copied (--skip ${part})`),
-  )
+  const remarks = (given.skip ?? []).map((part) => general(`${part} were not copied (--skip ${part})`))
   for (const part of metadataParts(given)) {
     const isCopied = parts.includes(part)
     try {
@@ -170,22 +156,12 @@ async function copyMetadata(
 
 /** A promotion completes what the link has been copying, also where its --skip is not repeated. */
 async function followedParts(given: LinkGiven, scope: LinkScope): Promise<SyncedPart[]> {
-  if (
-    given.fromRegistry === undefined &&
-    copies(given, 'schemas') &&
-    (await holdsRegistry(scope))
-  ) {
-    throw usage(
-      `${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`,
-    )
+  if (given.fromRegistry === undefined && copies(given, 'schemas') && (await holdsRegistry(scope))) {
+    throw usage(`${NOTHING}: the link copies schemas, so give --from-registry to copy the last ones, or --skip schemas`)
   }
   const parts: SyncedPart[] = []
   for (const part of metadataParts(given)) {
-    if (
-      part === 'schemas' ||
-      !(await Ledger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty
-    )
-      parts.push(part)
+    if (part === 'schemas' || !(await Ledger.read(scope, part === 'acls' ? 'acl' : 'quota')).isEmpty) parts.push(part)
   }
   return parts
 }
@@ -194,20 +170,11 @@ async function refuse(world: LinkWorld, given: LinkGiven, error: unknown): Promi
   if (!(error instanceof PromotionRefused)) throw error
   const obstacles = error.obstacles.map(withoutAdvice)
   if (given.json === true) await print(world, given, { promoted: [], obstacles }, [])
-  const advice = [
-    ...new Set(obstacles.map(({ kind }) => ADVICE[kind])),
-    'Then repeat this command.',
-  ]
-  throw new Failure(`${remarksText(error.message, obstacles)}\n${advice.join(' ')}`, {
-    cause: error,
-  })
+  const advice = [...new Set(obstacles.map(({ kind }) => ADVICE[kind])), 'Then repeat this command.']
+  throw new Failure(`${remarksText(error.message, obstacles)}\n${advice.join(' ')}`, { cause: error })
 }
 
-export function failoverAction(
-  world: LinkWorld,
-  given: SwitchGiven,
-  command: Command,
-): Promise<void> {
+export function failoverAction(world: LinkWorld, given: SwitchGiven, command: Command): Promise<void> {
   const includesTopic = topicFilter(given)
   return withDestination(world, given, async (destination) => {
     const { topics, reports } = await readLinkStates(destination)
@@ -215,9 +182,7 @@ export function failoverAction(
     const unknown = unknownMetadata(chosen, reports, world.env.clock.nowMs())
     if (given.yes !== true && chosen.length > 0) {
       const sources = new Set(chosen.map(({ sourceClusterId }) => sourceClusterId))
-      const problems = problemsIn(
-        reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)),
-      )
+      const problems = problemsIn(reports.filter(({ sourceClusterId }) => sources.has(sourceClusterId)))
       const stopped = problemsOf(chosen.map((link) => linkStatusOf(link, world.env.clock.nowMs())))
       const missing = [
         ...chosen.map(possiblyMissing),
@@ -245,15 +210,9 @@ export function failoverAction(
 }
 
 /** For the sources whose link is not reporting. */
-function unknownMetadata(
-  links: readonly LinkedTopic[],
-  reports: readonly LinkReport[],
-  nowMs: number,
-): TopicRemark[] {
+function unknownMetadata(links: readonly LinkedTopic[], reports: readonly LinkReport[], nowMs: number): TopicRemark[] {
   const sources = new Set(links.map(({ sourceClusterId }) => sourceClusterId))
-  const ended = reports.filter(
-    (report) => sources.has(report.sourceClusterId) && !isLive(report, nowMs),
-  )
+  const ended = reports.filter((report) => sources.has(report.sourceClusterId) && !isLive(report, nowMs))
   return [
     ...unreportedSources(links, reports).map(unreportedText),
     ...ended.map(
@@ -309,20 +268,15 @@ async function finish(
     ...notes,
   ]
   const offsets = groups === 0 ? '' : ` with the offsets of ${plural(groups, 'group')}`
-  await print(
-    world,
-    given,
-    { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished },
-    [
-      promoted.length === 0
-        ? ''
-        : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
-          "Restart their clients with this cluster's address.",
-      alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
-      remarksText('May be missing here', missing),
-      remarksText('Warnings', warnings),
-    ],
-  )
+  await print(world, given, { promoted, alreadyPromoted, groups, missing, warnings, problems, unfinished }, [
+    promoted.length === 0
+      ? ''
+      : `Promoted ${plural(promoted.length, 'topic')}${offsets}: ${namesText(promoted)}.\n` +
+        "Restart their clients with this cluster's address.",
+    alreadyPromoted.length === 0 ? '' : `Already promoted: ${namesText(alreadyPromoted)}.`,
+    remarksText('May be missing here', missing),
+    remarksText('Warnings', warnings),
+  ])
   if (unfinished.length > 0)
     throw new Failure(
       `${remarksText('these topics are not writable yet', unfinished)}\nFix the cause, and run the command again.`,
@@ -336,9 +290,7 @@ async function finish(
       await releaseRegistry(world, given, scope)
       world.say('the schema registry of this cluster now accepts new schemas')
     } else {
-      world.say(
-        "other topics are still linked, so producers must keep using the source's schema registry",
-      )
+      world.say("other topics are still linked, so producers must keep using the source's schema registry")
     }
   }
 }

@@ -44,11 +44,7 @@ export class ProduceEncoding implements InputEncoder {
     this.#kind = kind
   }
 
-  static async open(
-    world: DataWorld,
-    given: EncodingOptions,
-    kind: InputFormat['kind'],
-  ): Promise<ProduceEncoding> {
+  static async open(world: DataWorld, given: EncodingOptions, kind: InputFormat['kind']): Promise<ProduceEncoding> {
     const schemas = await RecordSchemas.open(world, given)
     const targets: Target[] = []
     for (const [part, prefix, subject, version = 'latest', message] of [
@@ -62,9 +58,7 @@ export class ProduceEncoding implements InputEncoder {
         version === 'latest' ? version : wholeNumber(version, `${prefix}schema-version`, 1),
       )
       if (message !== undefined && schema.type !== 'PROTOBUF') {
-        throw usage(
-          `${prefix}message is for Protobuf, but the type of ${subject} is ${schema.type}`,
-        )
+        throw usage(`${prefix}message is for Protobuf, but the type of ${subject} is ${schema.type}`)
       }
       if (given.quiet !== true) {
         world.say(`encoding ${part}s with ${subject} version ${schema.version}, id ${schema.id}`)
@@ -129,8 +123,7 @@ export class ProduceEncoding implements InputEncoder {
     // A key in a cell or before a separator may be a string without quotes.
     const bare = [...texts.keys()].filter((i) => !results[i]!.ok && !/^\s*[{["]/.test(texts[i]!))
     const quoted = bare.map((i) => JSON.stringify(texts[i]))
-    for (const [n, result] of (await this.#run(quoted, target)).entries())
-      results[bare[n]!] = result
+    for (const [n, result] of (await this.#run(quoted, target)).entries()) results[bare[n]!] = result
     return results
   }
 

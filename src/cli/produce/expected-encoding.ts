@@ -18,10 +18,7 @@ import { subjectSegment } from '../schema/registry-client.ts'
 import type { EncodingOptions } from './encoding.ts'
 
 const LOOKUP_MS_MAX = 2000
-const SCHEMA_OPTIONS: Readonly<Record<RecordPart, string>> = {
-  key: '--key-schema',
-  value: '--schema',
-}
+const SCHEMA_OPTIONS: Readonly<Record<RecordPart, string>> = { key: '--key-schema', value: '--schema' }
 
 /** Returns the function that is shown each record. It warns once for keys and once for values. */
 export async function mismatchWarning(
@@ -30,10 +27,7 @@ export async function mismatchWarning(
   given: EncodingOptions & FormatOptions,
   topic: string,
 ): Promise<(record: ProducerRecord) => void> {
-  const chosen = {
-    key: given.keySchema ?? given.keyFormat,
-    value: given.schema ?? given.valueFormat,
-  }
+  const chosen = { key: given.keySchema ?? given.keyFormat, value: given.schema ?? given.valueFormat }
   const parts = RECORD_PARTS.filter((part) => chosen[part] === undefined)
   if (parts.length === 0) return () => undefined
   const inTime = async <T>(lookup: Promise<readonly T[]>): Promise<readonly T[]> =>
@@ -61,16 +55,11 @@ export async function mismatchWarning(
 }
 
 function noEvidence(error: unknown): never[] {
-  if ([Failure, ClientError, KafkaError, RequestError].some((kind) => error instanceof kind))
-    return []
+  if ([Failure, ClientError, KafkaError, RequestError].some((kind) => error instanceof kind)) return []
   throw error
 }
 
-async function subjectsOf(
-  world: DataWorld,
-  given: EncodingOptions,
-  topic: string,
-): Promise<string[]> {
+async function subjectsOf(world: DataWorld, given: EncodingOptions, topic: string): Promise<string[]> {
   const registry = await registryOfCluster(world, { ...given, timeout: `${LOOKUP_MS_MAX / 1000}` })
   return (await registry?.get(`/subjects?subjectPrefix=${subjectSegment(`${topic}-`)}`)) ?? []
 }
@@ -89,12 +78,9 @@ function adviceFor(
     const isBinary = plainTextOf(bytes) === undefined
     const options = [
       ...(isFramed(record, part) ? [`${option} SUBJECT`] : []),
-      ...(isBinary ? formatsOfSize(bytes.length) : []).map(
-        (format) => `--${part}-format ${format}`,
-      ),
+      ...(isBinary ? formatsOfSize(bytes.length) : []).map((format) => `--${part}-format ${format}`),
     ]
-    if (options.length > 0)
-      return `the newest ${part}s of ${topic} are encoded; add ${options.join(' or ')}`
+    if (options.length > 0) return `the newest ${part}s of ${topic} are encoded; add ${options.join(' or ')}`
   }
   return undefined
 }

@@ -147,10 +147,7 @@ class TransactionRun {
     }
     const isOver = await this.#abort()
     if (!(error instanceof Failure || error instanceof TransactionError)) return error
-    const lines = [
-      error instanceof TransactionError ? this.#explained(error) : error.message,
-      'nothing was committed',
-    ]
+    const lines = [error instanceof TransactionError ? this.#explained(error) : error.message, 'nothing was committed']
     if (!isOver) {
       lines.push(
         `the transaction may hold up read_committed consumers for up to ${this.#timeoutMs / 1000} s; ` +

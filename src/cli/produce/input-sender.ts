@@ -81,11 +81,7 @@ export class InputSender {
 }
 
 /** Goes through a file, and fails before anything of it is written. */
-export async function checkInputFile(
-  world: DataWorld,
-  format: InputFormat,
-  quiet: boolean,
-): Promise<void> {
+export async function checkInputFile(world: DataWorld, format: InputFormat, quiet: boolean): Promise<void> {
   const reading = new Reading(world)
   const progress = new Progress(world, quiet)
   try {

@@ -23,8 +23,7 @@ const rest = (listed: number, total: number): string =>
 
 /** `12 partitions, 1.3 GB to copy at 50.0 MB/s, about 26 s left` */
 export function progressText(progress: ReassignmentProgress): string {
-  const { partitions, blocked, obstacle, bytesRemaining, bytesPerSecond, secondsRemaining } =
-    progress
+  const { partitions, blocked, obstacle, bytesRemaining, bytesPerSecond, secondsRemaining } = progress
   const rate = bytesPerSecond > 0 ? ` at ${bytesText(bytesPerSecond)}/s` : ''
   return [
     `${plural(partitions, 'partition')} moving`,
@@ -51,8 +50,7 @@ export function reassignmentsText(moves: readonly MoveProgress[], total: number)
 }
 
 export function balanceText(plan: BalanceReport): string {
-  const change = (before: Cell, after: Cell): string =>
-    before === after ? `${before}` : `${before} -> ${after}`
+  const change = (before: Cell, after: Cell): string => (before === after ? `${before}` : `${before} -> ${after}`)
   const nodes = textTable(
     ['node', 'rack', 'replicas', 'preferred leaders', 'size'],
     plan.nodes.map(({ nodeId, rack, before, after }) => [
@@ -75,9 +73,7 @@ export function balanceText(plan: BalanceReport): string {
 export function removalText(report: RemovalReport, isMachine: boolean): string {
   const { node, up, metadataVoter, replicas, bytes, moves } = report
   const table =
-    moves.length === 0
-      ? ''
-      : `${textTable(MOVE_HEAD, moves.map(moveCells))}${rest(moves.length, replicas)}\n`
+    moves.length === 0 ? '' : `${textTable(MOVE_HEAD, moves.map(moveCells))}${rest(moves.length, replicas)}\n`
   const subject = `${isMachine ? 'Machine' : 'Node'} ${node}`
   const fewer = moves.filter((move) => move.target.length < move.replicas.length)
   const topics = [...new Set(fewer.map(({ topic }) => topic))].join(', ')

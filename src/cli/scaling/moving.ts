@@ -1,19 +1,10 @@
 // What the commands that move partitions share: their options, the throttle, and the wait for the cluster to finish.
 
 import type { Command } from 'commander'
-import type {
-  BalanceReport,
-  PartitionFilter,
-  Reassignments,
-} from '../../admin/scaling/scaling-admin.ts'
+import type { BalanceReport, PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
-import {
-  type AdminAccess,
-  type AdminClient,
-  type AdminWorld,
-  NobodyAnswers,
-} from '../admin-client.ts'
+import { type AdminAccess, type AdminClient, type AdminWorld, NobodyAnswers } from '../admin-client.ts'
 import { suggested } from '../suggestion.ts'
 import { progressText, throttleText } from './moves-text.ts'
 import { ProgressReport } from './progress-report.ts'
@@ -28,10 +19,7 @@ export interface MovingGiven extends AdminAccess {
 
 export function withMovingOptions(command: Command): Command {
   return command
-    .option(
-      '--throttle <rate>',
-      'limit all reassignments to this rate per node and second, such as 50MB; or off',
-    )
+    .option('--throttle <rate>', 'limit all reassignments to this rate per node and second, such as 50MB; or off')
     .option('--wait-seconds <seconds>', 'maximum time to wait (default: no limit)')
     .option('--json', 'print one JSON object')
 }
@@ -41,8 +29,7 @@ export const ALL_HELP = 'list every partition, not only the first 20'
 /** The most that the HTTP API lists. */
 const LISTED_MAX = 100_000
 
-export const limitOf = ({ all, json }: MovingGiven): number =>
-  all === true || json === true ? LISTED_MAX : 20
+export const limitOf = ({ all, json }: MovingGiven): number => (all === true || json === true ? LISTED_MAX : 20)
 
 const THROTTLE_CONFIG = 'chronik.reassignment.max.bytes.per.second'
 /** A lower rate is a forgotten unit. */
@@ -53,14 +40,11 @@ export const parseThrottle = (text: string): number | null => parseRate(text, '-
 
 export function parseRate(text: string, flag: string): number | null {
   if (text === 'off') return null
-  const [, amount, prefix, binary] =
-    /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?(?:\/s)?$/.exec(text) ?? []
+  const [, amount, prefix, binary] = /^(\d+(?:\.\d+)?) ?(?:([kKMG])(i)?)?B?(?:\/s)?$/.exec(text) ?? []
   const exponent = prefix === undefined ? 0 : 'KMG'.indexOf(prefix.toUpperCase()) + 1
   const rate = Math.round(Number(amount) * (binary === undefined ? 1000 : 1024) ** exponent)
   if (Number.isSafeInteger(rate) && rate >= THROTTLE_MIN) return rate
-  throw usage(
-    `${flag}: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`,
-  )
+  throw usage(`${flag}: ${text} is not a rate of at least 1kB; give bytes per second, such as 50MB, or off`)
 }
 
 const POLL_MS = 500
@@ -81,8 +65,7 @@ export class Moving {
     this.#given = given
     const { throttle, waitSeconds } = given
     this.#throttle = throttle === undefined ? undefined : parseThrottle(throttle)
-    this.#waitMs =
-      waitSeconds === undefined ? Infinity : positive(waitSeconds, '--wait-seconds') * 1000
+    this.#waitMs = waitSeconds === undefined ? Infinity : positive(waitSeconds, '--wait-seconds') * 1000
   }
 
   /** Fails if the ACLs would refuse the real run. Nodes of earlier versions do not say. */
@@ -137,9 +120,7 @@ export class Moving {
         if (isHeard) heardMs = nowMs
         const text = isHeard ? left : left.message
         if (nowMs >= untilMs || nowMs - heardMs >= UNREACHABLE_MS_MAX) {
-          throw new Failure(
-            `stopped waiting: ${text}. Nothing was cancelled; ${see} shows the progress`,
-          )
+          throw new Failure(`stopped waiting: ${text}. Nothing was cancelled; ${see} shows the progress`)
         }
         report.show(text)
         await report.pause(isHeard ? pauseMs : POLL_MS)

@@ -36,11 +36,9 @@ export interface PlannedImport {
 
 type Named = Pick<VersionJson, 'subject' | 'version' | 'id'>
 
-export const versionName = ({ subject, version, id }: Named): string =>
-  `${subject} version ${version} (id ${id})`
+export const versionName = ({ subject, version, id }: Named): string => `${subject} version ${version} (id ${id})`
 
-export const versionKey = ({ subject, version }: Omit<Named, 'id'>): string =>
-  `${version} ${subject}`
+export const versionKey = ({ subject, version }: Omit<Named, 'id'>): string => `${version} ${subject}`
 
 export const skippedVersion = (one: Named, why: string): Skipped => ({
   subject: one.subject,
@@ -80,8 +78,7 @@ export async function planImport(
     const problem = unreadableHere.has(one.subject)
       ? 'its subject is an alias here, or you may not read it'
       : skippedReference(one, failed)
-    const placed: ImportOutlook =
-      problem === undefined ? await table.place(one) : { kind: 'refused', problem }
+    const placed: ImportOutlook = problem === undefined ? await table.place(one) : { kind: 'refused', problem }
     if (placed.kind === 'missing') missing.push(placed.version)
     else if (placed.kind === 'present') {
       alreadyPresent++

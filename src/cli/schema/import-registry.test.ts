@@ -10,10 +10,7 @@ import type { AdminWorld } from '../admin-client.ts'
 import { type ImportOptions, importRegistry } from './import-registry.ts'
 import { RegistryClient } from './registry-client.ts'
 
-const answer = (status: number, value: unknown): HttpAnswer => ({
-  status,
-  body: JSON.stringify(value),
-})
+const answer = (status: number, value: unknown): HttpAnswer => ({ status, body: JSON.stringify(value) })
 const refusal = (code: number): HttpAnswer =>
   answer(Math.floor(code / 100), { error_code: code, message: `error ${code}` })
 
@@ -47,12 +44,7 @@ async function rig(config: Record<string, string> = {}) {
     return answer(status, json)
   })
   const run = (source: ReturnType<typeof sourceOf>, options: Partial<ImportOptions> = {}) => {
-    const defaults = {
-      contextPrefix: '',
-      dryRun: false,
-      keepImportMode: false,
-      onProgress: () => undefined,
-    }
+    const defaults = { contextPrefix: '', dryRun: false, keepImportMode: false, onProgress: () => undefined }
     const registries = { source: clientOf(source), target }
     return cluster.settle(importRegistry(registries, { ...defaults, ...options }), 600_000)
   }
@@ -74,10 +66,7 @@ test('whatever cannot be imported is named before any change, or skipped with it
       secret: avroRecord('Secret'),
       aliased: avroRecord('Aliased'),
       broken: { schema: '{' },
-      user: {
-        schema: '["Locked"]',
-        references: [{ name: 'Locked', subject: 'locked', version: 1 }],
-      },
+      user: { schema: '["Locked"]', references: [{ name: 'Locked', subject: 'locked', version: 1 }] },
     },
     {
       '/config': answer(200, { compatibilityLevel: 'FULL', validateFields: true, alias: null }),
@@ -96,14 +85,11 @@ test('whatever cannot be imported is named before any change, or skipped with it
     /^validateFields in the global config/,
   ]
   const assertNamesAll = (lines: readonly string[]): true => {
-    for (const one of expected)
-      assert.equal(lines.filter((line) => one.test(line.trim())).length, 1, `${one}`)
+    for (const one of expected) assert.equal(lines.filter((line) => one.test(line.trim())).length, 1, `${one}`)
     return true
   }
   for (const dryRun of [true, false]) {
-    await assert.rejects(run(source, { dryRun }), (error: Error) =>
-      assertNamesAll(error.message.split('\n')),
-    )
+    await assert.rejects(run(source, { dryRun }), (error: Error) => assertNamesAll(error.message.split('\n')))
     assert.deepEqual(await state(), ['READWRITE', []])
   }
   for (const imported of [1, 0]) {
@@ -138,17 +124,11 @@ test('a refusal that the checks missed stops nothing else, and the modes are as 
   const source = sourceOf({ a: avroRecord('A'), b: avroRecord('B') })
   faults.intercept = ({ method, path }) =>
     method === 'POST' && path.endsWith('a/versions') ? refusal(42205) : undefined
-  await assert.rejects(
-    run(source, { contextPrefix: ':.eu:' }),
-    /the rest was imported\n {2}:\.eu:a version 1/,
-  )
+  await assert.rejects(run(source, { contextPrefix: ':.eu:' }), /the rest was imported\n {2}:\.eu:a version 1/)
   assert.deepEqual(await state(), ['READWRITE', [':.eu:b']])
   assert.equal(await api.error('GET /mode/:.eu:'), 40409)
   await api.ok('DELETE /subjects/:.eu:b')
   delete faults.intercept
   const { imported, notCopied } = await run(source, { contextPrefix: ':.eu:' })
-  assert.deepEqual(
-    [imported, notCopied],
-    [1, [':.eu:b version 1 (id 2) is soft-deleted only here']],
-  )
+  assert.deepEqual([imported, notCopied], [1, [':.eu:b version 1 (id 2) is soft-deleted only here']])
 })

@@ -12,13 +12,7 @@ import {
   versionKey,
 } from './import-plan.ts'
 import { type RegistryClient, RegistryRefusal, subjectSegment } from './registry-client.ts'
-import {
-  configName,
-  configPath,
-  contextPrefixOf,
-  readContents,
-  type RegistryContents,
-} from './registry-contents.ts'
+import { configName, configPath, contextPrefixOf, readContents, type RegistryContents } from './registry-contents.ts'
 
 export interface ImportOptions {
   /** `:.name:` to import the source's default context into that context; otherwise ''. */
@@ -89,8 +83,7 @@ export async function importRegistry(
   return { ...result, imported: result.imported - refused.filter(({ id }) => id).length }
 }
 
-const linesOf = (skipped: readonly Skipped[]): string[] =>
-  skipped.map(({ reason }) => `  ${reason}`)
+const linesOf = (skipped: readonly Skipped[]): string[] => skipped.map(({ reason }) => `  ${reason}`)
 
 function refusal({ skipped }: PlannedImport, mode: ImportMode, options: ImportOptions): Failure {
   const { conflictAdvice = 'Import into a context of its own with --context NAME.' } = options
@@ -100,9 +93,7 @@ function refusal({ skipped }: PlannedImport, mode: ImportMode, options: ImportOp
       ...linesOf(skipped),
       skipped.some(({ isConflict }) => isConflict) ? conflictAdvice : '',
       'Correct these items, or import the rest with --partial.',
-      mode.wasOn
-        ? 'The registry is still in IMPORT mode, which the next finished import ends.'
-        : '',
+      mode.wasOn ? 'The registry is still in IMPORT mode, which the next finished import ends.' : '',
     ]
       .filter((line) => line !== '')
       .join('\n'),
@@ -119,8 +110,7 @@ async function sendPlan(
   const failed = new Set<string>()
   for (const [i, one] of versions.entries()) {
     const path = `/subjects/${subjectSegment(one.subject)}/versions`
-    const problem =
-      skippedReference(one, failed) ?? (await refusalOf(target.send('POST', path, one)))?.message
+    const problem = skippedReference(one, failed) ?? (await refusalOf(target.send('POST', path, one)))?.message
     if (problem !== undefined) {
       failed.add(versionKey(one))
       refused.push(skippedVersion(one, problem))
@@ -210,9 +200,7 @@ function intoContext(contents: RegistryContents, prefix: string): RegistryConten
   const { versions, unreadable, configs } = contents
   const other = [...versions, ...unreadable].find(({ subject }) => contextPrefixOf(subject) !== '')
   if (other !== undefined) {
-    throw new Failure(
-      `the source has contexts of its own (${other.subject}); import it without --context`,
-    )
+    throw new Failure(`the source has contexts of its own (${other.subject}); import it without --context`)
   }
   // `:.:name` means the source's default context, which becomes this one.
   const moved = (subject: string): string => subject.replace(/^:\.:/, '')

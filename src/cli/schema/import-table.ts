@@ -4,36 +4,16 @@ import { sleepBy } from '../../client/client-env.ts'
 import type { Timers } from '../../env/env.ts'
 import { LATEST_VERSION } from '../../registry/commands/commands.ts'
 import { isLiveVersion } from '../../registry/commands/context.ts'
-import {
-  schemaSourceOf,
-  sortedByName,
-  requireSchemaValue,
-} from '../../registry/commands/schemas.ts'
-import {
-  isSameContent,
-  isSameJson,
-  isSameSchema,
-  mergeMetadata,
-  mergeRuleSets,
-} from '../../registry/content.ts'
+import { schemaSourceOf, sortedByName, requireSchemaValue } from '../../registry/commands/schemas.ts'
+import { isSameContent, isSameJson, isSameSchema, mergeMetadata, mergeRuleSets } from '../../registry/content.ts'
 import { RegistryError } from '../../registry/errors.ts'
 import type { SubjectVersion } from '../../registry/model.ts'
 import { parseSchemaBody } from '../../registry/rest/bodies.ts'
 import { referencedSubject, RegistryTable } from '../../registry/state/table.ts'
-import {
-  contextOfSubject,
-  DEFAULT_CONTEXT,
-  GLOBAL_CONTEXT,
-  parseSubject,
-} from '../../registry/subjects.ts'
+import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_CONTEXT, parseSubject } from '../../registry/subjects.ts'
 import type { SchemaFormat } from '../../schemas/format.ts'
 import { SCHEMA_LIMITS } from '../../schemas/limits.ts'
-import {
-  asSchemaResult,
-  canonicalSchema,
-  loadSchemaFormat,
-  renderSchema,
-} from '../../schemas/operations.ts'
+import { asSchemaResult, canonicalSchema, loadSchemaFormat, renderSchema } from '../../schemas/operations.ts'
 import type { SchemaSource, SchemaType } from '../../schemas/schema.ts'
 import { exceededSchemaLimit } from '../../schemas/worker.ts'
 import type { VersionJson } from './registry-client.ts'
@@ -76,9 +56,7 @@ export class ImportTable {
       return { kind: isSame ? 'present' : 'conflict', version: here }
     }
     const [owner] = this.#table.withId(contextOfSubject(one.subject), one.id)
-    const { text } = await this.#run(one, (format, source) =>
-      canonicalSchema(format, source, { lenient: true }),
-    )
+    const { text } = await this.#run(one, (format, source) => canonicalSchema(format, source, { lenient: true }))
     let version = { ...one, schema: text }
     if (owner !== undefined) {
       if (!(await this.#isSameSchema(version, owner))) return { kind: 'conflict', version: owner }
@@ -106,19 +84,7 @@ export class ImportTable {
       return { ...reference, version: resolved?.version ?? LATEST_VERSION }
     })
     const [metadata, ruleSet] = [mergeMetadata(input.metadata), mergeRuleSets(input.ruleSet)]
-    return {
-      subject,
-      version,
-      id,
-      guid,
-      schemaType,
-      schema,
-      references,
-      metadata,
-      ruleSet,
-      deleted,
-      ts: 0,
-    }
+    return { subject, version, id, guid, schemaType, schema, references, metadata, ruleSet, deleted, ts: 0 }
   }
 
   /** Registries, and versions of this one, format the same schema differently. */
@@ -132,10 +98,7 @@ export class ImportTable {
   }
 
   /** Throws RegistryError. */
-  async #run<T>(
-    one: SubjectVersion,
-    work: (format: SchemaFormat<unknown>, source: SchemaSource) => T,
-  ): Promise<T> {
+  async #run<T>(one: SubjectVersion, work: (format: SchemaFormat<unknown>, source: SchemaSource) => T): Promise<T> {
     if (++this.#parses % PARSES_PER_TURN === 0) await sleepBy(this.#timers, 0)
     const format = this.#formats.get(one.schemaType) ?? (await loadSchemaFormat(one.schemaType))
     this.#formats.set(one.schemaType, format)

@@ -53,24 +53,17 @@ export class RecordSchemas {
     )
     if (found === undefined) return `the registry has no schema with ${schemaIdText(schemaId)}`
     const hasReferences = (found.references ?? []).length > 0
-    return this.#withReferences(
-      found,
-      hasReferences ? await this.#scopeOf(schemaId, subject) : subject,
-    )
+    return this.#withReferences(found, hasReferences ? await this.#scopeOf(schemaId, subject) : subject)
   }
 
   /** A subject in the schema's context, to which its references are relative. */
   async #scopeOf(schemaId: FramedSchemaId, subject: string): Promise<string> {
     if ('id' in schemaId) {
       const query = `subject=${subjectSegment(subject)}&deleted=true&limit=1`
-      const [user] = await this.#registry.get<string[]>(
-        `/schemas/ids/${schemaId.id}/subjects?${query}`,
-      )
+      const [user] = await this.#registry.get<string[]>(`/schemas/ids/${schemaId.id}/subjects?${query}`)
       return user ?? subject
     }
-    const [use] = await this.#registry.get<{ context: string }[]>(
-      `/schemas/guids/${schemaId.guid}/ids`,
-    )
+    const [use] = await this.#registry.get<{ context: string }[]>(`/schemas/guids/${schemaId.guid}/ids`)
     return use === undefined ? subject : `:${use.context}:${subject}`
   }
 

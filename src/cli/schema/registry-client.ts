@@ -83,9 +83,7 @@ const isPassing = (error: NetError | RegistryRefusal): boolean =>
   (PASSING_CODES.includes(error.errorCode) || PASSING_STATUSES.includes(error.status))
 
 const changedNothing = (error: NetError | RegistryRefusal): boolean =>
-  error instanceof NetError
-    ? error.code === 'ECONNREFUSED'
-    : UNCHANGED_CODES.includes(error.errorCode)
+  error instanceof NetError ? error.code === 'ECONNREFUSED' : UNCHANGED_CODES.includes(error.errorCode)
 
 /** A subject as one segment of a path. */
 export const subjectSegment = (subject: string): string => encodeURIComponent(subject)
@@ -108,10 +106,7 @@ export class RegistryClient {
 
   /** The registry of the cluster that the command talks to. Sends nothing yet. */
   static async open(world: AdminWorld, access: AdminAccess): Promise<RegistryClient> {
-    const hints = {
-      address: "give a node's HTTP address with --http host:port",
-      login: LOGIN_HINT,
-    }
+    const hints = { address: "give a node's HTTP address with --http host:port", login: LOGIN_HINT }
     const target = await httpTarget(world, access)
     return new RegistryClient(world, { ...target, basePath: '/schema-registry', hints })
   }
@@ -133,14 +128,10 @@ export class RegistryClient {
     let userInfo: string | undefined
     if (given.fromPasswordFile !== undefined) {
       const absolute = (path: string): string => absolutePath(path, world)
-      const password = await readSecret(given.fromPasswordFile, USER_PASSWORD, {
-        ...world,
-        absolute,
-      })
+      const password = await readSecret(given.fromPasswordFile, USER_PASSWORD, { ...world, absolute })
       userInfo = `${given.fromUser}:${password}`
     }
-    const tls =
-      given.fromCa === undefined ? {} : { authorities: await world.readFile(given.fromCa) }
+    const tls = given.fromCa === undefined ? {} : { authorities: await world.readFile(given.fromCa) }
     return RegistryClient.at(world, url, {
       userInfo,
       tls,
@@ -160,16 +151,10 @@ export class RegistryClient {
       userInfo,
       tls,
       hints,
-    }: Pick<Endpoint, 'hints'> & {
-      readonly userInfo: string | undefined
-      readonly tls: ConnectTls
-    },
+    }: Pick<Endpoint, 'hints'> & { readonly userInfo: string | undefined; readonly tls: ConnectTls },
   ): RegistryClient {
     const usesTls = url.protocol === 'https:'
-    const headers =
-      userInfo === undefined
-        ? {}
-        : { authorization: `Basic ${Buffer.from(userInfo).toString('base64')}` }
+    const headers = userInfo === undefined ? {} : { authorization: `Basic ${Buffer.from(userInfo).toString('base64')}` }
     const host = url.hostname.replace(/^\[(.*)\]$/, '$1')
     const allow = (): void => undefined
     return new RegistryClient(world, {
@@ -216,11 +201,9 @@ export class RegistryClient {
         try {
           return (await this.#sendTo(address, { method, path, body })) as T
         } catch (error) {
-          const isUnavailable =
-            error instanceof RegistryRefusal && (error.status >= 500 || isPassing(error))
+          const isUnavailable = error instanceof RegistryRefusal && (error.status >= 500 || isPassing(error))
           if (!isUnavailable && !(error instanceof NetError)) throw error
-          const hint =
-            entry.tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
+          const hint = entry.tls === undefined ? '' : encryptionHint(error.message, hints.truststore)
           problems.push(`${hostPort(address)}: ${error.message}${hint}`)
           mayPass ||= isPassing(error) || (error instanceof NetError && this.#hasAnswered)
           // Deleting a mode twice does no harm, but "latest" is another version the second time.
@@ -232,33 +215,19 @@ export class RegistryClient {
       const nowMs = this.#env.clock.monotonicMs()
       deadlineMs ??= nowMs + PATIENCE_MS
       if (!mayPass || nowMs >= deadlineMs) {
-        throw new Failure(
-          `no schema registry is available (${problems.join('; ')}); ${hints.address}`,
-        )
+        throw new Failure(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
       }
       await backoff.wait()
     }
   }
 
-  async #sendTo(
-    address: Address,
-    call: Pick<HttpCall, 'method' | 'path' | 'body'>,
-  ): Promise<unknown> {
+  async #sendTo(address: Address, call: Pick<HttpCall, 'method' | 'path' | 'body'>): Promise<unknown> {
     const { entry, basePath } = this.#endpoint
     const { tls, headers = {} } = entry
-    const timeoutMs = Math.max(
-      this.#endpoint.timeoutMs,
-      call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN,
-    )
+    const timeoutMs = Math.max(this.#endpoint.timeoutMs, call.method === 'GET' ? 0 : CHANGE_TIMEOUT_MS_MIN)
     entry.check(address)
     const path = basePath + call.path
-    const answer = await this.#callHttp(address, {
-      ...call,
-      path,
-      tls,
-      headers,
-      timeoutMs,
-    })
+    const answer = await this.#callHttp(address, { ...call, path, tls, headers, timeoutMs })
     this.#hasAnswered = true
     const value = this.#valueOf(answer, address)
     this.#addresses = [address, ...this.#addresses.filter((other) => other !== address)]
@@ -276,13 +245,10 @@ export class RegistryClient {
     if (typeof code === 'number' && typeof message === 'string') {
       throw new RegistryRefusal(status, code, message)
     }
-    if (PASSING_STATUSES.includes(status))
-      throw new RegistryRefusal(status, 0, `HTTP status ${status}`)
+    if (PASSING_STATUSES.includes(status)) throw new RegistryRefusal(status, 0, `HTTP status ${status}`)
     const at = hostPort(address)
     if (status === 401 || status === 403) throw new Failure(`${at} refused the credentials`)
-    throw new NotARegistry(
-      `${at} is not a schema registry (HTTP status ${status}); ${hints.address}`,
-    )
+    throw new NotARegistry(`${at} is not a schema registry (HTTP status ${status}); ${hints.address}`)
   }
 }
 

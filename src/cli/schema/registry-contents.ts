@@ -23,11 +23,9 @@ const SUBJECTS_AT_ONCE = 8
 /** `:.eu:` of `:.eu:orders`; '' in the default context. */
 export const contextPrefixOf = (subject: string): string => /^:\.[^:]+:/.exec(subject)?.[0] ?? ''
 
-export const configPath = (scope: string): string =>
-  scope === '' ? '/config' : `/config/${subjectSegment(scope)}`
+export const configPath = (scope: string): string => (scope === '' ? '/config' : `/config/${subjectSegment(scope)}`)
 
-export const configName = (scope: string): string =>
-  scope === '' ? 'the global config' : `the config of ${scope}`
+export const configName = (scope: string): string => (scope === '' ? 'the global config' : `the config of ${scope}`)
 
 export async function readContents(registry: RegistryClient): Promise<RegistryContents> {
   const subjects = await registry.get<unknown>('/subjects?deleted=true')
@@ -36,16 +34,11 @@ export async function readContents(registry: RegistryClient): Promise<RegistryCo
   }
   const reader = new ContentsReader(registry)
   await reader.readConfig('')
-  for (const scope of new Set([
-    ...subjects.map(contextPrefixOf),
-    ...(await contextsOf(registry)),
-  ])) {
+  for (const scope of new Set([...subjects.map(contextPrefixOf), ...(await contextsOf(registry))])) {
     if (scope !== '') await reader.readConfig(scope)
   }
   for (let at = 0; at < subjects.length; at += SUBJECTS_AT_ONCE) {
-    await Promise.all(
-      subjects.slice(at, at + SUBJECTS_AT_ONCE).map((one) => reader.readSubject(one)),
-    )
+    await Promise.all(subjects.slice(at, at + SUBJECTS_AT_ONCE).map((one) => reader.readSubject(one)))
   }
   const { versions, configs, unreadable } = reader
   return { versions, configs, unreadable }

@@ -22,10 +22,11 @@ export function withSchemaFile(command: Command): Command {
     .argument('<subject>', 'the subject, such as orders-value')
     .argument('<file>', 'the schema; - reads standard input')
     .addOption(
-      new Option(
-        '--type <type>',
-        'the format (default: from the name or content of the file)',
-      ).choices(['avro', 'protobuf', 'json']),
+      new Option('--type <type>', 'the format (default: from the name or content of the file)').choices([
+        'avro',
+        'protobuf',
+        'json',
+      ]),
     )
     .option(
       '--reference <name=subject[:version]>',
@@ -41,10 +42,7 @@ export async function readSchemaFile(
   { file, type, reference = [] }: SchemaFileOptions & { readonly file: string },
 ): Promise<SchemaJson> {
   const name = file === '-' ? 'standard input' : file
-  const schema = textOfFile(
-    await (file === '-' ? readAll(world.input) : world.readFile(file)),
-    name,
-  )
+  const schema = textOfFile(await (file === '-' ? readAll(world.input) : world.readFile(file)), name)
   if (schema.trim() === '') throw new Failure(`${name} is empty`)
   const references: ReferenceJson[] = []
   for (const text of reference) references.push(await referenceOf(registry, text))
@@ -78,7 +76,6 @@ async function referenceOf(registry: RegistryClient, text: string): Promise<Refe
   if (name === undefined || subject === undefined) {
     throw usage(`--reference ${text}: write NAME=SUBJECT or NAME=SUBJECT:VERSION`)
   }
-  if (version !== undefined)
-    return { name, subject, version: wholeNumber(version, '--reference', 1) }
+  if (version !== undefined) return { name, subject, version: wholeNumber(version, '--reference', 1) }
   return { name, subject, version: (await registry.version(subject, 'latest')).version }
 }

@@ -11,15 +11,7 @@ import { parsePeers } from '../options-cluster.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readConfigFile } from '../options-file.ts'
 import { gather } from '../options-gather.ts'
-import {
-  ADMIN,
-  CONFIG_FILE,
-  FIRST_USER_FILE,
-  nodeFiles,
-  raftLines,
-  SECRET_FILE,
-  TOKEN_FILE,
-} from './node-config.ts'
+import { ADMIN, CONFIG_FILE, FIRST_USER_FILE, nodeFiles, raftLines, SECRET_FILE, TOKEN_FILE } from './node-config.ts'
 import type { SecureDirectory } from './secure-directory.ts'
 
 export interface AddedNode {
@@ -45,11 +37,7 @@ interface ExistingNode {
 /** `raftPort`: undefined for that of the other nodes. Fails with Failure. */
 export async function addNode(
   directory: SecureDirectory,
-  given: {
-    readonly hosts: readonly string[]
-    readonly days: number
-    readonly raftPort: number | undefined
-  },
+  given: { readonly hosts: readonly string[]; readonly days: number; readonly raftPort: number | undefined },
   defaultRaftPort: number,
 ): Promise<AddedNode> {
   const nodes = await Promise.all((await directory.nodes()).map((n) => readNode(directory, n)))
@@ -60,17 +48,14 @@ export async function addNode(
   const join = nodes.map((node) => node.raft ?? { host: node.kafka.host, port })
   const twin = nodes.find(({ kafka }) => isSameAddress(kafka, { host, port: last.kafka.port }))
   if (twin !== undefined) {
-    throw usage(
-      `${host} is the address of node-${twin.number}, whose files are in ${directory.nodePath(twin.number)}`,
-    )
+    throw usage(`${host} is the address of node-${twin.number}, whose files are in ${directory.nodePath(twin.number)}`)
   }
   if (isLoopback(host) !== isLoopback(last.kafka.host)) {
     throw usage(
       `${host} and ${last.kafka.host} (node-${last.number}) can't reach each other: one is a loopback address`,
     )
   }
-  const secretOf = async (name: string): Promise<string> =>
-    (await required(directory, last.number, name)).trim()
+  const secretOf = async (name: string): Promise<string> => (await required(directory, last.number, name)).trim()
   const adminPassword = (await secretOf(FIRST_USER_FILE)).slice(`${ADMIN}:`.length)
   const httpToken = await secretOf(TOKEN_FILE)
   if (last.raft === undefined) await addRaftListener(directory, last, port)
@@ -93,11 +78,7 @@ export async function addNode(
 }
 
 /** The secret is written first, so the config never names a missing file. */
-async function addRaftListener(
-  directory: SecureDirectory,
-  node: ExistingNode,
-  port: number,
-): Promise<void> {
+async function addRaftListener(directory: SecureDirectory, node: ExistingNode, port: number): Promise<void> {
   const path = directory.nodePath(node.number)
   if ((await directory.readNodeFile(node.number, SECRET_FILE)) === undefined) {
     await writePrivateFile(`${path}/${SECRET_FILE}`, `${randomText()}\n`)
@@ -123,8 +104,7 @@ async function readNode(directory: SecureDirectory, number: number): Promise<Exi
   const optional = (key: string): string | undefined => settings.get(key)?.text
   const text = (key: string): string => {
     const found = optional(key)
-    if (found === undefined)
-      throw new Failure(`${place} does not set ${key}, which a new node copies`)
+    if (found === undefined) throw new Failure(`${place} does not set ${key}, which a new node copies`)
     return found
   }
   const [listener = ''] = (optional('advertised.listeners') ?? text('listeners')).split(',')

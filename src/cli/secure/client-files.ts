@@ -32,8 +32,7 @@ export function clientFiles(name: string, access: ClientAccess): readonly NamedF
 
 type Lines = readonly (readonly [name: string, value: string])[]
 
-const when = <T>(value: T | undefined, lines: (value: T) => Lines): Lines =>
-  value === undefined ? [] : lines(value)
+const when = <T>(value: T | undefined, lines: (value: T) => Lines): Lines => (value === undefined ? [] : lines(value))
 
 const clientProperties = (access: ClientAccess): Lines => [
   ...when(access.bootstrap, (text) => [['bootstrap.servers', text]]),

@@ -30,9 +30,7 @@ for (const page of ['security.md', 'tls.md', 'authentication.md']) {
       const replaced = new Set(example.split('\n').map(nameOf))
       const kept = generated!.text.split('\n').filter((line) => !replaced.has(nameOf(line)))
       const file = { name: page, content: await tomlIn(page, [...kept, example].join('\n')) }
-      const { listeners, config } = startOptions(
-        gather({ flags: {}, sets: [], environment: {}, file }),
-      )
+      const { listeners, config } = startOptions(gather({ flags: {}, sets: [], environment: {}, file }))
       const texts = checkOptions({ listeners, config })
       for (const { name } of listeners) {
         if (listenerConfigText(texts, name, 'ssl.client.auth') === undefined) continue

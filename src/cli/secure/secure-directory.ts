@@ -1,11 +1,7 @@
 // A directory with what a secured cluster needs. `authority.pem` and its key sign certificates. `node-N` is what node N takes along. Beside
 // these lie the files with which clients get in.
 
-import {
-  CertificateAuthority,
-  type Issued,
-  issuedTo,
-} from '../../env/node/certificate-authority.ts'
+import { CertificateAuthority, type Issued, issuedTo } from '../../env/node/certificate-authority.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
 import { shellWord } from '../shell-words.ts'
@@ -37,9 +33,7 @@ export class SecureDirectory {
   /** Fails with Failure where there is none. */
   static async existing(path: string): Promise<SecureDirectory> {
     if ((await readPrivateFile(`${path}/authority.key`)) !== undefined) return this.open(path)
-    throw new Failure(
-      `${path} has no CA; "chronik secure init --dir ${shellWord(path)}" creates one`,
-    )
+    throw new Failure(`${path} has no CA; "chronik secure init --dir ${shellWord(path)}" creates one`)
   }
 
   async has(name: string): Promise<boolean> {
@@ -49,9 +43,7 @@ export class SecureDirectory {
   /** The numbers of the nodes that have a directory. */
   async nodes(): Promise<readonly number[]> {
     const names = (await new NodeDisk().list(this.path)).map(({ name }) => NODE.exec(name)?.[1])
-    return names
-      .flatMap((id) => (id === undefined ? [] : [Number(id)]))
-      .toSorted((one, other) => one - other)
+    return names.flatMap((id) => (id === undefined ? [] : [Number(id)])).toSorted((one, other) => one - other)
   }
 
   /** The names of the clients that have a certificate. */
@@ -129,10 +121,7 @@ export class SecureDirectory {
 }
 
 async function authorityIn(directory: string): Promise<CertificateAuthority> {
-  const [certificatePath, keyPath] = [
-    `${directory}/${NODE_FILE.authority}`,
-    `${directory}/authority.key`,
-  ]
+  const [certificatePath, keyPath] = [`${directory}/${NODE_FILE.authority}`, `${directory}/authority.key`]
   const certificate = await readPrivateFile(certificatePath)
   const key = await readPrivateFile(keyPath)
   if (certificate === undefined && key === undefined) {
@@ -142,9 +131,7 @@ async function authorityIn(directory: string): Promise<CertificateAuthority> {
     return made
   }
   const known =
-    certificate === undefined || key === undefined
-      ? undefined
-      : CertificateAuthority.from({ certificate, key })
+    certificate === undefined || key === undefined ? undefined : CertificateAuthority.from({ certificate, key })
   if (known !== undefined) return known
   throw new Failure(
     `${certificatePath} and the authority.key in the same directory are not a CA that "chronik secure" created; give another --dir`,

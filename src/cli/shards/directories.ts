@@ -21,9 +21,7 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
   const hasLogs = async (path: string) => (await namesIn(`${path}/logs`, disk)).length > 0
   const nodeIds = new Map<number, number | undefined>()
   if (file !== undefined || (await hasLogs(dataDir))) nodeIds.set(0, file?.nodeId ?? undefined)
-  const indexes = (await namesIn(dataDir, disk)).flatMap(
-    (name) => SHARD_DIRECTORY.exec(name)?.[1] ?? [],
-  )
+  const indexes = (await namesIn(dataDir, disk)).flatMap((name) => SHARD_DIRECTORY.exec(name)?.[1] ?? [])
   for (const index of indexes.map(Number).toSorted((a, b) => a - b)) {
     const path = shardDirectory(dataDir, index)
     const own = await readMemberFile(disk, path)
@@ -44,8 +42,7 @@ export async function readStoredShards(disk: Disk, dataDir: string): Promise<Sto
 }
 
 /** The fewest shards that leave no stored one out. */
-export const shardsNeeded = ({ nodeIds }: StoredShards): number =>
-  Math.max(0, ...nodeIds.keys()) + 1
+export const shardsNeeded = ({ nodeIds }: StoredShards): number => Math.max(0, ...nodeIds.keys()) + 1
 
 /** Fails with Failure if `count` shards would leave data offline. */
 export function checkNoneStranded(stored: StoredShards, count: number, dataDir: string): void {
@@ -53,9 +50,7 @@ export function checkNoneStranded(stored: StoredShards, count: number, dataDir: 
   if (count >= needed) return
   const left = [...stored.nodeIds]
     .filter(([index]) => index >= count)
-    .map(([index, nodeId]) =>
-      nodeId === undefined ? `shard ${index}` : `node ${nodeId} (shard ${index})`,
-    )
+    .map(([index, nodeId]) => (nodeId === undefined ? `shard ${index}` : `node ${nodeId} (shard ${index})`))
   throw usage(
     `${dataDir} holds ${needed} shards, and with ${count} some of its data would be offline; start with --shards ${needed}. ` +
       `To run fewer, first remove ${left.join(', ')} with "chronik cluster remove"`,

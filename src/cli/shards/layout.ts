@@ -34,18 +34,11 @@ export function autoShardCount({ cores, memoryBytes }: Resources, founders: numb
  */
 export function machineOptions(
   given: NodeOptions,
-  {
-    count,
-    stored,
-    secret,
-  }: { readonly count: number; readonly stored: StoredShards; readonly secret: string },
+  { count, stored, secret }: { readonly count: number; readonly stored: StoredShards; readonly secret: string },
 ): MachineOptions {
   const { dataDir, listeners } = given
   const kafkaPort = listeners[0]?.port ?? 0
-  const raft = {
-    host: STANDALONE_HOST,
-    port: kafkaPort === 0 ? RAFT_PORT : kafkaPort + RAFT_PORT_OFFSET,
-  }
+  const raft = { host: STANDALONE_HOST, port: kafkaPort === 0 ? RAFT_PORT : kafkaPort + RAFT_PORT_OFFSET }
   const cluster: ClusterOptions = given.cluster ?? { raft }
   const founders = cluster.peers?.length ?? 0
   const isSoleFounder = otherMachines({ ...given, cluster }).length === 0
@@ -65,9 +58,7 @@ export function machineOptions(
 /** The Raft addresses in `--join` and `--peers`, which may both list this machine too. */
 function otherMachines({ nodeId, cluster }: MachineOptions): Address[] {
   const own = raftAddressOf(nodeId, cluster)
-  return [...(cluster.join ?? []), ...(cluster.peers ?? [])].filter(
-    (one) => !isSameAddress(one, own),
-  )
+  return [...(cluster.join ?? []), ...(cluster.peers ?? [])].filter((one) => !isSameAddress(one, own))
 }
 
 function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void {
@@ -86,16 +77,9 @@ function checkStandalone({ file, nodeIds }: StoredShards, dataDir: string): void
 /** Of a shard other than shard 0. It joins the cluster, and has no HTTP port. */
 export function shardOptions(
   first: MachineOptions,
-  {
-    index,
-    nodeId,
-    machine,
-  }: { readonly index: number; readonly nodeId: number | undefined; readonly machine: string },
+  { index, nodeId, machine }: { readonly index: number; readonly nodeId: number | undefined; readonly machine: string },
 ): NodeOptions {
-  const shifted = <T extends Address>(at: T): T => ({
-    ...at,
-    port: at.port === 0 ? 0 : at.port + index,
-  })
+  const shifted = <T extends Address>(at: T): T => ({ ...at, port: at.port === 0 ? 0 : at.port + index })
   const { peers: _peers, ...cluster } = first.cluster
   const { [REGISTRY_ADDRESS]: _, ...config } = first.config
   const own = raftAddressOf(first.nodeId, first.cluster)
@@ -108,9 +92,7 @@ export function shardOptions(
     dataDir: shardDirectory(first.dataDir, index),
     listeners: first.listeners.map((listener) => ({
       ...shifted(listener),
-      ...(listener.advertisedPort === undefined
-        ? {}
-        : { advertisedPort: listener.advertisedPort + index }),
+      ...(listener.advertisedPort === undefined ? {} : { advertisedPort: listener.advertisedPort + index }),
     })),
     cluster: { ...cluster, raft: shifted(cluster.raft), advertisedRaft: shifted(own), join: seeds },
   }
@@ -126,34 +108,19 @@ function checkPorts(options: MachineOptions, count: number): void {
   const registry = parseHostPort(options.config[REGISTRY_ADDRESS] ?? '')
   const raft = raftAddressOf(options.nodeId, cluster)
   checkRanges(count, [
-    ...listeners.map(({ name, host, port }) => ({
-      what: `listener ${name} (--kafka)`,
-      host,
-      port,
-      count,
-    })),
+    ...listeners.map(({ name, host, port }) => ({ what: `listener ${name} (--kafka)`, host, port, count })),
     { what: 'Raft (--raft)', ...cluster.raft, count },
     ...(http ? [{ what: 'HTTP (--http)', ...http, count: 1 }] : []),
     ...(registry ? [{ what: REGISTRY_ADDRESS, ...registry, count: 1 }] : []),
   ])
   checkRanges(count, [
     ...listeners.map(({ name, host, port, advertisedHost = host, advertisedPort = port }) => ({
-      ...{
-        what: `listener ${name} (--advertised-kafka)`,
-        host: advertisedHost,
-        port: advertisedPort,
-        count,
-      },
+      ...{ what: `listener ${name} (--advertised-kafka)`, host: advertisedHost, port: advertisedPort, count },
     })),
     { what: "this machine's Raft address", ...raft, count },
     ...(cluster.peers ?? [])
       .filter((peer) => !isSameAddress(peer, raft))
-      .map(({ nodeId, host, port }) => ({
-        what: `node ${nodeId} (--peers)`,
-        host,
-        port,
-        count: 1,
-      })),
+      .map(({ nodeId, host, port }) => ({ what: `node ${nodeId} (--peers)`, host, port, count: 1 })),
   ])
 }
 
@@ -172,8 +139,7 @@ function checkRanges(shards: number, all: readonly PortRange[]): void {
 }
 
 function overlap(a: PortRange, b: PortRange): boolean {
-  const shareHost =
-    isWildcard(a.host) || isWildcard(b.host) || a.host.toLowerCase() === b.host.toLowerCase()
+  const shareHost = isWildcard(a.host) || isWildcard(b.host) || a.host.toLowerCase() === b.host.toLowerCase()
   return shareHost && a.port < b.port + b.count && b.port < a.port + a.count
 }
 

@@ -6,10 +6,7 @@ import { StopStage } from '../../server/shard.ts'
 import type { ShardProcess } from './shard-process.ts'
 
 const stageOf = (shards: readonly ShardProcess[]): StopStage =>
-  Math.min(
-    StopStage.DONE,
-    ...shards.map(({ status }) => status.stopStage ?? StopStage.NEEDED),
-  ) as StopStage
+  Math.min(StopStage.DONE, ...shards.map(({ status }) => status.stopStage ?? StopStage.NEEDED)) as StopStage
 
 export class MachineShutdown {
   readonly #done = Promise.withResolvers<void>()

@@ -23,10 +23,7 @@ export interface Readinesses {
   readonly inSync: Readiness
 }
 
-export interface Serving extends Pick<
-  BannerFacts,
-  'nodeId' | 'listeners' | 'http' | 'registryAddress'
-> {
+export interface Serving extends Pick<BannerFacts, 'nodeId' | 'listeners' | 'http' | 'registryAddress'> {
   /** The cluster's feature level, and how many nodes it has. */
   readonly level: number
   readonly members: number
@@ -50,11 +47,7 @@ export interface ShardStatus {
 export type ToShard =
   | { readonly kind: 'start'; readonly spec: ShardSpec }
   /** Only to shard 0, which serves HTTP. */
-  | {
-      readonly kind: 'machine'
-      readonly health: readonly ShardHealth[]
-      readonly others: Readinesses
-    }
+  | { readonly kind: 'machine'; readonly health: readonly ShardHealth[]; readonly others: Readinesses }
   /** `turn` is undefined until every shard has reported its own. */
   | { readonly kind: 'leave'; readonly turn: number | undefined; readonly stageOfOthers: StopStage }
   | { readonly kind: 'stop' }

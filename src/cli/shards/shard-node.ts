@@ -16,14 +16,7 @@ import { bannerListeners } from '../banner.ts'
 import { chronikOptions } from '../options-start.ts'
 import { explainStartFailure, realReason } from '../start-failures.ts'
 import { STOP_MS_MAX } from '../stopping.ts'
-import {
-  type FromShard,
-  notReady,
-  type Serving,
-  type ShardSpec,
-  type ShardStatus,
-  type ToShard,
-} from './messages.ts'
+import { type FromShard, notReady, type Serving, type ShardSpec, type ShardStatus, type ToShard } from './messages.ts'
 import { COLLECT_MS_MAX } from './metrics-relay.ts'
 
 const POLL_MS = 250
@@ -65,9 +58,7 @@ export class ShardNode implements ShardContext {
     this.#poll()
     try {
       if (version !== VERSION) {
-        throw new Failure(
-          `Chronik ${VERSION} was installed while ${version} runs; restart the whole service`,
-        )
+        throw new Failure(`Chronik ${VERSION} was installed while ${version} runs; restart the whole service`)
       }
       this.#node = await Chronik.start({
         ...chronikOptions(options),
@@ -75,11 +66,7 @@ export class ShardNode implements ShardContext {
         onReadiness: (readiness) => (this.#readiness = readiness),
       })
     } catch (error) {
-      const failure = explainStartFailure(
-        await realReason(error, options, this.#env),
-        options,
-        container,
-      )
+      const failure = explainStartFailure(await realReason(error, options, this.#env), options, container)
       this.#report({ isRemoved: error instanceof NodeRemovedError })
       this.#fail(failure, { isWrongCluster: error instanceof WrongClusterError })
       return undefined
@@ -159,9 +146,7 @@ export class ShardNode implements ShardContext {
 
   async #stop(): Promise<void> {
     this.#env.timers.after(STOP_MS_MAX, () =>
-      this.#fail(
-        new Failure(`shutdown did not finish within ${STOP_MS_MAX} ms; acknowledged data is safe`),
-      ),
+      this.#fail(new Failure(`shutdown did not finish within ${STOP_MS_MAX} ms; acknowledged data is safe`)),
     )
     await this.#node?.stop()
     this.#link.exit(0)
@@ -169,22 +154,15 @@ export class ShardNode implements ShardContext {
 
   async #renderMetrics(): Promise<void> {
     try {
-      this.#link.send({
-        kind: 'metrics',
-        page: await shardPage(this.#metrics, this.index, this.#env.timers),
-      })
+      this.#link.send({ kind: 'metrics', page: await shardPage(this.#metrics, this.index, this.#env.timers) })
     } catch (error) {
-      this.#env.log.error('a metric could not be read; please report this', {
-        cause: stackOf(error),
-      })
+      this.#env.log.error('a metric could not be read; please report this', { cause: stackOf(error) })
     }
   }
 
   #fail(error: unknown, status: Partial<ShardStatus> = {}): void {
     const { message, exitCode } =
-      error instanceof Failure
-        ? error
-        : new Failure(`unexpected failure, please report it\n${stackOf(error)}`)
+      error instanceof Failure ? error : new Failure(`unexpected failure, please report it\n${stackOf(error)}`)
     this.#report({ ...status, failure: { message, exitCode } })
     this.#link.exit(exitCode)
   }
@@ -196,12 +174,7 @@ export class ShardNode implements ShardContext {
 
   #report(changes: Partial<ShardStatus> = {}): void {
     const readiness = { serving: this.#readiness(), inSync: this.#readiness({ inSync: true }) }
-    this.#status = {
-      ...this.#status,
-      ...changes,
-      readiness,
-      serving: this.#node && servingOf(this.#node),
-    }
+    this.#status = { ...this.#status, ...changes, readiness, serving: this.#node && servingOf(this.#node) }
     const now = { text: JSON.stringify(this.#status), atMs: this.#env.clock.monotonicMs() }
     if (now.text === this.#sent.text && now.atMs - this.#sent.atMs < HEARTBEAT_MS) return
     this.#sent = now
@@ -212,15 +185,7 @@ export class ShardNode implements ShardContext {
 function servingOf({ nodeId, listeners, http, registryAddress, admin }: Chronik): Serving {
   const { level, nodes, joining = [] } = admin.view()
   const members = nodes.length + joining.length
-  return {
-    nodeId,
-    listeners: bannerListeners(listeners),
-    http,
-    registryAddress,
-    level: level?.inForce ?? 0,
-    members,
-  }
+  return { nodeId, listeners: bannerListeners(listeners), http, registryAddress, level: level?.inForce ?? 0, members }
 }
 
-const stackOf = (error: unknown): string =>
-  error instanceof Error ? (error.stack ?? error.message) : String(error)
+const stackOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error))

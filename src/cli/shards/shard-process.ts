@@ -96,9 +96,7 @@ export class ShardProcess {
   }
 
   get readiness(): Readinesses {
-    return this.#silentTicks < UNRESPONSIVE_TICKS
-      ? this.#status.readiness
-      : notReady('it does not respond')
+    return this.#silentTicks < UNRESPONSIVE_TICKS ? this.#status.readiness : notReady('it does not respond')
   }
 
   start(spec: ShardSpec): void {
@@ -108,9 +106,7 @@ export class ShardProcess {
     this.#status = { readiness: notReady('it is starting') }
     this.#process = this.#world.spawn(this.index, {
       onMessage: (message) =>
-        message.kind === 'status'
-          ? this.#onStatus(message.status)
-          : this.#events.onMetrics(message),
+        message.kind === 'status' ? this.#onStatus(message.status) : this.#events.onMetrics(message),
       onExit: (how) => this.#onExit(how),
     })
     this.#log.info('started a shard', { pid: this.#process.pid ?? null })
@@ -169,7 +165,6 @@ export class ShardProcess {
       })
     }
     this.#events.onChange()
-    if (!this.#isRetired)
-      this.#log.error('a shard has exited and will be restarted', { reason, delayMs })
+    if (!this.#isRetired) this.#log.error('a shard has exited and will be restarted', { reason, delayMs })
   }
 }

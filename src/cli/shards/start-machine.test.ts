@@ -56,25 +56,18 @@ test('auto is limited by cores, memory and the size of a cluster', () => {
 })
 
 test('all Kafka and Raft ports follow those of shard 0', async () => {
-  const sets = [
-    'listeners=A://0.0.0.0:9092,B://h:0',
-    'advertised.listeners=A://h:30000',
-    'raft=0.0.0.0:9192',
-  ]
+  const sets = ['listeners=A://0.0.0.0:9092,B://h:0', 'advertised.listeners=A://h:30000', 'raft=0.0.0.0:9192']
   const { options } = (await plan([...sets, 'shards=3', 'peers=1@h:9192,2@i:9192']))!
-  assert.partialDeepStrictEqual(
-    shardOptions(options, { index: 2, nodeId: undefined, machine: '1' }),
-    {
-      dataDir: '/data/shard-2',
-      http: undefined,
-      listeners: [{ port: 9094, advertisedPort: 30_002 }, { port: 0 }],
-      cluster: {
-        raft: { port: 9194 },
-        advertisedRaft: { host: 'h', port: 9194 },
-        join: [{ host: 'h', port: 9192 }, { host: 'i' }],
-      },
+  assert.partialDeepStrictEqual(shardOptions(options, { index: 2, nodeId: undefined, machine: '1' }), {
+    dataDir: '/data/shard-2',
+    http: undefined,
+    listeners: [{ port: 9094, advertisedPort: 30_002 }, { port: 0 }],
+    cluster: {
+      raft: { port: 9194 },
+      advertisedRaft: { host: 'h', port: 9194 },
+      join: [{ host: 'h', port: 9192 }, { host: 'i' }],
     },
-  )
+  })
 })
 
 test('a standalone machine has Raft ports on loopback, with a secret', async () => {

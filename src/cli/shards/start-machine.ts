@@ -25,9 +25,7 @@ export async function planMachine(
   const wanted = isAuto ? autoShardCount(resources(), cluster?.peers?.length ?? 1) : shards
   const count = isAuto ? Math.max(wanted, shardsNeeded(stored)) : wanted
   if (count > wanted) {
-    say(
-      `warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`,
-    )
+    say(`warning: --shards auto would run ${wanted} here, but ${dataDir} holds ${count} shards, so all of them run`)
   }
   checkNoneStranded(stored, count, dataDir)
   if (count === 1) return undefined
@@ -37,11 +35,7 @@ export async function planMachine(
 }
 
 /** Resolves when all shards serve. Fails with Failure. */
-export async function startMachine(
-  plan: MachinePlan,
-  env: Env,
-  signs?: LifeSigns,
-): Promise<RunningNode> {
+export async function startMachine(plan: MachinePlan, env: Env, signs?: LifeSigns): Promise<RunningNode> {
   const supervisor = new ShardSupervisor(
     { env, spawn: (index, events) => startLinked(['start', '--as-shard', String(index)], events) },
     plan,
@@ -49,14 +43,7 @@ export async function startMachine(
   signs?.follow(() => supervisor.readiness())
   const shards = await supervisor.started
   if (plan.nodeIds.size > 0 && shards.length > plan.nodeIds.size) {
-    env.log.info(
-      'the new shards are empty; "chronik cluster balance --execute" moves partitions to them',
-    )
+    env.log.info('the new shards are empty; "chronik cluster balance --execute" moves partitions to them')
   }
-  return {
-    ...shards[0]!,
-    shards,
-    leave: () => supervisor.leave(signs?.stoppingAfter),
-    stop: () => supervisor.stop(),
-  }
+  return { ...shards[0]!, shards, leave: () => supervisor.leave(signs?.stoppingAfter), stop: () => supervisor.stop() }
 }

@@ -35,11 +35,7 @@ function machine(plan: Partial<MachinePlan> = {}) {
     { options, count: 3, isAuto: false, nodeIds: new Map(), container: undefined, ...plan },
   )
   const tell = (index: number, message: FromShard) => running.get(index)!.events.onMessage(message)
-  const report = (
-    index: number,
-    status: Partial<ShardStatus> = {},
-    cluster: Partial<Serving> = {},
-  ) => {
+  const report = (index: number, status: Partial<ShardStatus> = {}, cluster: Partial<Serving> = {}) => {
     const nodeId = index + 1
     const serving = { nodeId, listeners: [], http: undefined, level: 13, members: 1, ...cluster }
     tell(index, { kind: 'status', status: { nodeId, readiness: READY, serving, ...status } })
@@ -77,8 +73,7 @@ test('the back-off doubles up to 10 s, and starts over when the shard is stable'
     await simulation.run({ untilMs: sinceMs + 20_000, until: () => running().includes(1) })
     return Math.round(simulation.nowMs - sinceMs)
   }
-  for (const ms of [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000])
-    assert.equal(await crash(), ms)
+  for (const ms of [100, 200, 400, 800, 1_600, 3_200, 6_400, 10_000, 10_000]) assert.equal(await crash(), ms)
   for (let second = 0; second < 31; second++) await pass(1_000).then(serveAll)
   assert.equal(await crash(), 100)
 })
@@ -90,10 +85,7 @@ test('a silent shard is not ready after 5 s, and is replaced after a minute', as
     await pass(1_000)
     for (const index of [0, 1]) report(index)
     if (second === 59)
-      assert.deepEqual(supervisor.readiness(), {
-        ready: false,
-        reason: 'shard 2: it does not respond',
-      })
+      assert.deepEqual(supervisor.readiness(), { ready: false, reason: 'shard 2: it does not respond' })
   }
   assert.deepEqual(
     last(0, 'machine')?.health.map(({ restarts }) => restarts),
@@ -106,10 +98,7 @@ test('a refused first start ends all shards', async () => {
   report(0)
   report(1, { serving: undefined, failure: { message: 'the port is in use', exitCode: 2 } })
   exit(1, 2)
-  await assert.rejects(simulation.settle(supervisor.started), {
-    message: 'shard 1: the port is in use',
-    exitCode: 2,
-  })
+  await assert.rejects(simulation.settle(supervisor.started), { message: 'shard 1: the port is in use', exitCode: 2 })
   assert.deepEqual(running(), [])
 })
 

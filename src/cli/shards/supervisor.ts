@@ -56,9 +56,7 @@ export class ShardSupervisor {
       return new ShardProcess(world, shard, {
         onChange: () => this.#reconcile(),
         onMetrics: (message) =>
-          message.kind === 'metrics'
-            ? this.#metrics.onPage(index, message.page)
-            : this.#metrics.collect(),
+          message.kind === 'metrics' ? this.#metrics.onPage(index, message.page) : this.#metrics.collect(),
       })
     })
     this.#first = this.#shards[0]!

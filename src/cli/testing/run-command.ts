@@ -61,11 +61,7 @@ export function commandsFor(bootstrap: string): RunCommand {
   return (args, setting = {}) => run(bootstrap, args, setting)
 }
 
-async function run(
-  bootstrap: string,
-  args: string | readonly string[],
-  setting: Setting,
-): Promise<Run> {
+async function run(bootstrap: string, args: string | readonly string[], setting: Setting): Promise<Run> {
   const written: string[] = []
   const said: string[] = []
   const progress: string[] = []
@@ -88,12 +84,7 @@ async function run(
     callHttp: setting.callHttp ?? callHttp,
     storeEnv: nodeEnv({ log: { level: 'silent' } }),
     environment: setting.environment ?? { CHRONIK_BOOTSTRAP: bootstrap },
-    env: {
-      clock: new NodeClock(),
-      timers: new NodeTimers(),
-      random: new NodeRandom(),
-      network: new NodeNetwork(),
-    },
+    env: { clock: new NodeClock(), timers: new NodeTimers(), random: new NodeRandom(), network: new NodeNetwork() },
     readFile: (path) => readSmallFile(path, new NodeDisk()),
     writeSecret: placePrivateFile,
     input: inputOf(setting.input ?? []),
@@ -114,20 +105,7 @@ async function run(
       return () => undefined
     },
   }
-  const modules = {
-    acl,
-    backup,
-    bench,
-    consume,
-    group,
-    link,
-    produce,
-    quota,
-    restore,
-    schema,
-    topic,
-    user,
-  }
+  const modules = { acl, backup, bench, consume, group, link, produce, quota, restore, schema, topic, user }
   const table = Object.entries(modules).map(([name, command]) => ({
     name,
     summary: commands.find((entry) => entry.name === name)?.summary ?? '',
@@ -135,10 +113,7 @@ async function run(
   }))
   const errors = captureStandardError()
   try {
-    const code = await runProgram(
-      typeof args === 'string' ? args.split(' ').filter((arg) => arg !== '') : args,
-      table,
-    )
+    const code = await runProgram(typeof args === 'string' ? args.split(' ').filter((arg) => arg !== '') : args, table)
     return { code, out: written.join(''), said: [...said, ...errors.lines].join('\n'), progress }
   } finally {
     errors.restore()

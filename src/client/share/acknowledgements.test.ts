@@ -34,9 +34,7 @@ test('acknowledgements go out sorted and merged, and only a renewal can be repla
 test('an error that may follow a write is unknown, not refused', () => {
   const { NONE, INVALID_RECORD_STATE, NOT_LEADER_OR_FOLLOWER } = ErrorCode
   assert.deepEqual(
-    [NONE, INVALID_RECORD_STATE, NOT_LEADER_OR_FOLLOWER].map(
-      (c) => acknowledgeOutcomeOf(c, null).kind,
-    ),
+    [NONE, INVALID_RECORD_STATE, NOT_LEADER_OR_FOLLOWER].map((c) => acknowledgeOutcomeOf(c, null).kind),
     ['confirmed', 'refused', 'unknown'],
   )
 })

@@ -31,10 +31,7 @@ export function findShareOffsets(cluster: Cluster, groupId: string): Promise<Que
 }
 
 /** Asks the group's coordinator once. */
-export async function shareOffsetsAt(
-  connection: BrokerConnection,
-  groupId: string,
-): Promise<QueueProgress[]> {
+export async function shareOffsetsAt(connection: BrokerConnection, groupId: string): Promise<QueueProgress[]> {
   const { groups } = await connection.request(describeShareGroupOffsets, () => ({
     groups: [{ groupId, topics: null }],
   }))
@@ -87,15 +84,8 @@ export function resetShareOffsets(
 }
 
 /** The group must have no members. */
-export function removeShareOffsets(
-  cluster: Cluster,
-  groupId: string,
-  topics: readonly string[],
-): Promise<void> {
-  const limits = {
-    timeoutMs: cluster.requestTimeoutMs,
-    final: 'UNKNOWN_TOPIC_OR_PARTITION' as const,
-  }
+export function removeShareOffsets(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void> {
+  const limits = { timeoutMs: cluster.requestTimeoutMs, final: 'UNKNOWN_TOPIC_OR_PARTITION' as const }
   return new Coordinator(cluster, groupId).call(limits, async (connection) => {
     const response = await connection.request(deleteShareGroupOffsets, () => ({
       groupId,

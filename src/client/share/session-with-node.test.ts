@@ -25,11 +25,7 @@ async function acknowledgeFailingWith(error: Error): Promise<AcknowledgeOutcome>
   } as unknown as Cluster
   const session = new SessionWithNode(cluster, {} as NodeInfo, { groupId: 'g', memberId: 'm' })
   await session.fetch([PARTITION], { waitMs: 0, bytesMax: 1, recordsMax: 1, exact: true })
-  const outcome = session.acknowledge(
-    PARTITION,
-    { firstOffset: 0, lastOffset: 0 },
-    AcknowledgeType.ACCEPT,
-  )
+  const outcome = session.acknowledge(PARTITION, { firstOffset: 0, lastOffset: 0 }, AcknowledgeType.ACCEPT)
   await simulation.run({ untilMs: 10 })
   return outcome
 }

@@ -4,21 +4,13 @@
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
-import {
-  type AcknowledgeType,
-  shareAcknowledge,
-  ShareSessionEpoch,
-} from '../../protocol/messages/share-acknowledge.ts'
+import { type AcknowledgeType, shareAcknowledge, ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import { ShareAcquireMode, shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { ClientError, KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { byTopicId, type OwnedPartition } from '../heartbeat-member.ts'
-import {
-  type AcknowledgeOutcome,
-  acknowledgeOutcomeOf,
-  PendingAcknowledgements,
-} from './acknowledgements.ts'
+import { type AcknowledgeOutcome, acknowledgeOutcomeOf, PendingAcknowledgements } from './acknowledgements.ts'
 
 export interface ShareFetchLimits {
   readonly waitMs: number
@@ -59,11 +51,7 @@ export class SessionWithNode {
   /** As of the last response. */
   lockTimeoutMs: number | undefined
 
-  constructor(
-    cluster: Cluster,
-    node: NodeInfo,
-    member: { readonly groupId: string; readonly memberId: string },
-  ) {
+  constructor(cluster: Cluster, node: NodeInfo, member: { readonly groupId: string; readonly memberId: string }) {
     this.#cluster = cluster
     this.#node = node
     this.#member = member
@@ -150,10 +138,7 @@ export class SessionWithNode {
   }
 
   /** Settles every one of `pending` that `request` does not. */
-  async #send<T>(
-    pending: Pending,
-    request: (connection: BrokerConnection) => Promise<T>,
-  ): Promise<T> {
+  async #send<T>(pending: Pending, request: (connection: BrokerConnection) => Promise<T>): Promise<T> {
     let outcome: AcknowledgeOutcome = { kind: 'unknown', message: 'missing from the response' }
     try {
       if (this.#hasEnded) throw new RequestError('not-sent', 'the share session has ended')
@@ -199,8 +184,7 @@ export class SessionWithNode {
     )
     throwIfError(response.errorCode, `share group ${this.#member.groupId}`, response.errorMessage)
     this.#partitions = wanted
-    if (response.acquisitionLockTimeoutMs > 0)
-      this.lockTimeoutMs = response.acquisitionLockTimeoutMs
+    if (response.acquisitionLockTimeoutMs > 0) this.lockTimeoutMs = response.acquisitionLockTimeoutMs
     return response.responses.flatMap(({ topicId, partitions }) =>
       partitions.flatMap((one) => {
         const id = idOf(topicId, one.partitionIndex)
@@ -253,17 +237,14 @@ function topicsOf(partitions: readonly OwnedPartition[], pending: Pending) {
 
 /** False for a programming error, such as a failed assertion, which nobody may swallow. */
 export function isRequestFailure(error: unknown): boolean {
-  return (
-    error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
-  )
+  return error instanceof KafkaError || error instanceof RequestError || error instanceof ClientError
 }
 
 function outcomeOfFailure(error: unknown): AcknowledgeOutcome {
   if (error instanceof KafkaError && error.code !== ErrorCode.NONE) {
     return acknowledgeOutcomeOf(error.code, error.explanation)
   }
-  const isUnsent =
-    error instanceof ClientError || (error instanceof RequestError && !error.mayBeDone)
+  const isUnsent = error instanceof ClientError || (error instanceof RequestError && !error.mayBeDone)
   const message = error instanceof Error ? error.message : String(error)
   return { kind: isUnsent ? 'refused' : 'unknown', message }
 }

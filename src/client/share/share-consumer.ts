@@ -36,13 +36,7 @@ export interface SharedRecord extends ConsumedRecord {
 
 export type ShareVerdict = 'accept' | 'release' | 'reject' | 'renew'
 
-const DEFAULTS = {
-  recordsMax: 500,
-  exact: false,
-  fetchWaitMs: 500,
-  fetchBytesMax: 16 * 1024 * 1024,
-  renewLocks: false,
-}
+const DEFAULTS = { recordsMax: 500, exact: false, fetchWaitMs: 500, fetchBytesMax: 16 * 1024 * 1024, renewLocks: false }
 const TYPES = {
   accept: AcknowledgeType.ACCEPT,
   release: AcknowledgeType.RELEASE,
@@ -176,8 +170,7 @@ export class ShareConsumer {
     for (const partition of this.#assignment) {
       const node = this.#cluster.leaderOf(partition.topic, partition.partition)?.node
       if (node === undefined) this.#refresh()
-      else if (this.#fetching.has(node.id) || (this.#notBeforeMs.get(node.id) ?? 0) > nowMs)
-        continue
+      else if (this.#fetching.has(node.id) || (this.#notBeforeMs.get(node.id) ?? 0) > nowMs) continue
       else if (nodes.has(node.id)) nodes.get(node.id)?.[1].push(partition)
       else nodes.set(node.id, [node, [partition]])
     }
@@ -192,11 +185,7 @@ export class ShareConsumer {
     this.#emptyTurns = this.#arrived.length > 0 ? 0 : this.#emptyTurns + 1
   }
 
-  async #fetch(
-    [node, partitions]: [NodeInfo, OwnedPartition[]],
-    waitMs: number,
-    recordsMax: number,
-  ): Promise<void> {
+  async #fetch([node, partitions]: [NodeInfo, OwnedPartition[]], waitMs: number, recordsMax: number): Promise<void> {
     const { groupId, exact, fetchBytesMax: bytesMax } = this.#options
     let session = this.#sessions.get(node.id)
     if (session === undefined || session.hasEnded) {

@@ -36,26 +36,14 @@ export interface FakeBrokerOptions {
   readonly throttleMs?: () => number
   readonly nodeId?: number
   /** Other nodes of the cluster, as its metadata names them. */
-  readonly peers?: readonly {
-    readonly nodeId: number
-    readonly host: string
-    readonly port: number
-  }[]
+  readonly peers?: readonly { readonly nodeId: number; readonly host: string; readonly port: number }[]
   /** Who leads every partition; itself, when absent. */
   readonly leader?: () => { readonly nodeId: number; readonly epoch: number }
   /** Whom it takes for the controller; itself, when absent. */
   readonly controllerId?: () => number
 }
 
-const APIS: readonly AnyApi[] = [
-  apiVersions,
-  metadata,
-  initProducerId,
-  produce,
-  listOffsets,
-  fetch,
-  createTopics,
-]
+const APIS: readonly AnyApi[] = [apiVersions, metadata, initProducerId, produce, listOffsets, fetch, createTopics]
 
 export class FakeBroker {
   readonly #env: Env
@@ -73,8 +61,7 @@ export class FakeBroker {
     this.#nodeId = options.nodeId ?? 7
     this.#options = options
     for (const [topic, partitions] of Object.entries(options.topics)) {
-      for (let i = 0; i < partitions; i++)
-        this.#partitions.set(`${topic} ${i}`, new FakePartition())
+      for (let i = 0; i < partitions; i++) this.#partitions.set(`${topic} ${i}`, new FakePartition())
     }
   }
 
@@ -140,32 +127,16 @@ export class FakeBroker {
       case apiVersions.key:
         return reply(apiVersions, header, {
           errorCode: 0,
-          apiKeys: APIS.map(({ key, minVersion, maxVersion }) => ({
-            apiKey: key,
-            minVersion,
-            maxVersion,
-          })),
+          apiKeys: APIS.map(({ key, minVersion, maxVersion }) => ({ apiKey: key, minVersion, maxVersion })),
         })
       case metadata.key:
-        return reply(
-          metadata,
-          header,
-          this.#metadata(decodeRequest(metadata, header.apiVersion, body)),
-        )
+        return reply(metadata, header, this.#metadata(decodeRequest(metadata, header.apiVersion, body)))
       case initProducerId.key:
-        return reply(initProducerId, header, {
-          errorCode: 0,
-          producerId: this.#nextProducerId++,
-          producerEpoch: 0,
-        })
+        return reply(initProducerId, header, { errorCode: 0, producerId: this.#nextProducerId++, producerEpoch: 0 })
       case produce.key:
         return this.#produce(header, decodeRequest(produce, header.apiVersion, body))
       case listOffsets.key:
-        return reply(
-          listOffsets,
-          header,
-          this.#offsets(decodeRequest(listOffsets, header.apiVersion, body)),
-        )
+        return reply(listOffsets, header, this.#offsets(decodeRequest(listOffsets, header.apiVersion, body)))
       case fetch.key:
         return reply(fetch, header, this.#fetch(decodeRequest(fetch, header.apiVersion, body)))
       case createTopics.key: {
@@ -188,8 +159,7 @@ export class FakeBroker {
     const { host, port, topics, peers = [] } = this.#options
     const nodeId = this.#nodeId
     const leader = this.#options.leader?.() ?? { nodeId, epoch: 0 }
-    const names =
-      request.topics === null ? Object.keys(topics) : request.topics.map((t) => t.name ?? '')
+    const names = request.topics === null ? Object.keys(topics) : request.topics.map((t) => t.name ?? '')
     return {
       throttleTimeMs: this.#options.throttleMs?.() ?? 0,
       brokers: [{ nodeId, host, port }, ...peers],
@@ -264,10 +234,6 @@ export class FakeBroker {
   }
 }
 
-function reply<A extends AnyApi>(
-  api: A,
-  header: RequestHeader,
-  body: ResponseInputOf<A>,
-): Uint8Array[] {
+function reply<A extends AnyApi>(api: A, header: RequestHeader, body: ResponseInputOf<A>): Uint8Array[] {
   return encodeResponse(api, header.apiVersion, header.correlationId, body)
 }

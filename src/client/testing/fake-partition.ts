@@ -25,9 +25,7 @@ export class FakePartition {
     const lastSequence = header.lastSequenceAt(batch, 0)
     const known = this.#producers.get(producer) ?? []
     if (baseSequence >= 0) {
-      const duplicate = known.find(
-        (b) => b.baseSequence === baseSequence && b.lastSequence === lastSequence,
-      )
+      const duplicate = known.find((b) => b.baseSequence === baseSequence && b.lastSequence === lastSequence)
       if (duplicate !== undefined) return { errorCode: 0, baseOffset: duplicate.baseOffset }
       const last = known.at(-1)
       if (last !== undefined && header.sequencePlus(last.lastSequence, 1) !== baseSequence) {

@@ -35,12 +35,7 @@ export interface PartitionProducer extends TopicPartition, ProducerIdentity {
 }
 
 /** The states in which partitions may still lack the transaction's marker. */
-export const UNFINISHED_STATES: readonly string[] = [
-  'Ongoing',
-  'PrepareCommit',
-  'PrepareAbort',
-  'PrepareEpochFence',
-]
+export const UNFINISHED_STATES: readonly string[] = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
 const STATE_TOPIC = '__transaction_state'
 const IDS_PER_REQUEST = 500
@@ -51,18 +46,13 @@ const IDS_PER_REQUEST = 500
 const NO_DIRECT_MARKER = -2
 
 /** The transactional ids in one of `states` (empty: in any), sorted. While a coordinator moves it asks again, so none is missing. */
-export function findTransactions(
-  cluster: Cluster,
-  states: readonly string[] = [],
-): Promise<TransactionDescription[]> {
+export function findTransactions(cluster: Cluster, states: readonly string[] = []): Promise<TransactionDescription[]> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const { nodes } = await cluster.refresh([])
     const results = await Promise.allSettled(
       nodes.map(async (node) => {
         const connection = await cluster.connectionTo(node)
-        return whileLeading(connection, node.id, STATE_TOPIC, () =>
-          transactionsOfNode(connection, node.id, states),
-        )
+        return whileLeading(connection, node.id, STATE_TOPIC, () => transactionsOfNode(connection, node.id, states))
       }),
     )
     const lists = results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
@@ -71,9 +61,7 @@ export function findTransactions(
       const failure: unknown = results.find((one) => one.status === 'rejected')?.reason
       throw failure ?? new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
     }
-    const byId = new Map(
-      lists.flatMap(({ value }) => value.map((one) => [one.transactionalId, one])),
-    )
+    const byId = new Map(lists.flatMap(({ value }) => value.map((one) => [one.transactionalId, one])))
     return [...byId.values()].toSorted((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
   })
 }
@@ -92,9 +80,7 @@ export async function transactionsOfNode(
   const ids = transactionStates.map(({ transactionalId }) => transactionalId)
   const found: TransactionDescription[] = []
   for (let at = 0; at < ids.length; at += IDS_PER_REQUEST) {
-    found.push(
-      ...(await describeTransactionsAt(connection, nodeId, ids.slice(at, at + IDS_PER_REQUEST))),
-    )
+    found.push(...(await describeTransactionsAt(connection, nodeId, ids.slice(at, at + IDS_PER_REQUEST))))
   }
   return found.filter(({ state }) => states.length === 0 || states.includes(state))
 }
@@ -106,9 +92,7 @@ export function findTransaction(
 ): Promise<TransactionDescription | undefined> {
   const coordinator = new Coordinator(cluster, transactionalId, 'main', 'transaction')
   return coordinator.call({ timeoutMs: cluster.requestTimeoutMs }, async (connection) => {
-    const [found] = await describeTransactionsAt(connection, coordinator.nodeId ?? -1, [
-      transactionalId,
-    ])
+    const [found] = await describeTransactionsAt(connection, coordinator.nodeId ?? -1, [transactionalId])
     return found
   })
 }
@@ -136,10 +120,7 @@ export async function describeTransactionsAt(
 }
 
 /** The producers that the leaders of these partitions remember. The partitions must exist. Needs the Read ACL on their topics. */
-export function findProducers(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-): Promise<PartitionProducer[]> {
+export function findProducers(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<PartitionProducer[]> {
   return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
     const found: PartitionProducer[] = []
     for (const [node, led] of await byLeader(cluster, partitions)) {
@@ -179,9 +160,7 @@ export function requestAbort(
     await cluster.refresh([topic])
     // Any node reaches the coordinator, but only the leader can abort a transaction that no coordinator knows.
     const leader = cluster.leaderOf(topic, partition)?.node
-    const connection = await (leader === undefined
-      ? cluster.anyConnection()
-      : cluster.connectionTo(leader))
+    const connection = await (leader === undefined ? cluster.anyConnection() : cluster.connectionTo(leader))
     const topics = [{ name: topic, partitionIndexes: [partition] }]
     const marker = { producerId, producerEpoch, transactionResult: false, topics }
     const { markers } = await connection.request(writeTxnMarkers, () => ({

@@ -16,11 +16,7 @@ export async function findHeldPartitions(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
 ): Promise<HeldPartition[] | null> {
-  const wanted = partitions.map(({ topic, partition }) => ({
-    topic,
-    partition,
-    at: 'end' as const,
-  }))
+  const wanted = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
   try {
     // In this order, records that are produced in between cannot look like an open transaction.
     const ends = await findOffsets(cluster, wanted, TIMEOUT_MS)

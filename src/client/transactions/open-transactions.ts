@@ -7,11 +7,7 @@ import type { Cluster } from '../cluster.ts'
 import { byTopic, findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../produce-batch.ts'
 import { retrying } from '../retrying.ts'
-import {
-  findProducers,
-  findTransaction,
-  type TransactionDescription,
-} from './admin-transactions.ts'
+import { findProducers, findTransaction, type TransactionDescription } from './admin-transactions.ts'
 
 /** One transaction in one partition. */
 export interface OpenInPartition extends TopicPartition, ProducerIdentity {
@@ -28,10 +24,7 @@ export interface OpenInPartitions {
 }
 
 /** Asks the leaders; partitions that do not exist are left out. Throws KafkaError, RequestError. */
-export async function findOpenIn(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-): Promise<OpenInPartitions> {
+export async function findOpenIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenInPartitions> {
   const distinct = [...new Map(partitions.map((one) => [keyOf(one), one])).values()]
   const open: OpenInPartition[] = []
   const denied: string[] = []
@@ -39,18 +32,14 @@ export async function findOpenIn(
     try {
       open.push(...(await openIn(cluster, ofTopic)))
     } catch (error) {
-      if (!(error instanceof KafkaError) || error.error !== 'TOPIC_AUTHORIZATION_FAILED')
-        throw error
+      if (!(error instanceof KafkaError) || error.error !== 'TOPIC_AUTHORIZATION_FAILED') throw error
       denied.push(topic)
     }
   }
   return { open, denied }
 }
 
-async function openIn(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-): Promise<OpenInPartition[]> {
+async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<OpenInPartition[]> {
   const producers = (await findProducers(cluster, partitions)).flatMap(({ openSince, ...one }) =>
     openSince === null ? [] : [{ ...one, firstOffset: openSince }],
   )
@@ -82,10 +71,6 @@ export function untilMarkersWritten(
     const found = await findTransaction(cluster, transactionalId)
     if (found?.state.startsWith('Prepare') !== true) return found
     const detail = 'some partitions do not have its marker yet'
-    throw new KafkaError(
-      ErrorCode.CONCURRENT_TRANSACTIONS,
-      `transaction ${transactionalId}`,
-      detail,
-    )
+    throw new KafkaError(ErrorCode.CONCURRENT_TRANSACTIONS, `transaction ${transactionalId}`, detail)
   })
 }

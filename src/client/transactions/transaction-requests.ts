@@ -9,13 +9,7 @@ import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { endTxn } from '../../protocol/messages/end-txn.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
-import {
-  ClientError,
-  isTransient,
-  KafkaError,
-  RequestError,
-  throwIfError,
-} from '../client-error.ts'
+import { ClientError, isTransient, KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster, RequestLane } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
@@ -49,10 +43,7 @@ export class TransactionRequests {
   /** True once a request was sent and got no response: it may still arrive. The owner clears it when the epoch rises. */
   hasStrayRequest = false
 
-  constructor(
-    cluster: Cluster,
-    options: { readonly transactionalId: string; readonly timeoutMs: number },
-  ) {
+  constructor(cluster: Cluster, options: { readonly transactionalId: string; readonly timeoutMs: number }) {
     this.#cluster = cluster
     this.#transactionalId = options.transactionalId
     this.#timeoutMs = options.timeoutMs
@@ -76,10 +67,11 @@ export class TransactionRequests {
   /** With `current` it raises this producer's own epoch (KIP-360); without, it fences every earlier producer of the id. */
   init(transactionTimeoutMs: number, current?: ProducerIdentity): Promise<ProducerIdentity> {
     return this.#call(this.#coordinator, async (connection) => {
-      const { errorCode, producerId, producerEpoch } = await connection.request(
-        initProducerId,
-        () => ({ transactionalId: this.#transactionalId, transactionTimeoutMs, ...current }),
-      )
+      const { errorCode, producerId, producerEpoch } = await connection.request(initProducerId, () => ({
+        transactionalId: this.#transactionalId,
+        transactionTimeoutMs,
+        ...current,
+      }))
       throwIfError(errorCode, `initialize transactional id ${this.#transactionalId}`)
       return { producerId, producerEpoch }
     })
@@ -133,10 +125,7 @@ export class TransactionRequests {
   ): Promise<void> {
     const { groupId } = group
     if (this.#group?.id !== groupId) {
-      this.#group = {
-        id: groupId,
-        coordinator: new Coordinator(this.#cluster, groupId, this.#lane),
-      }
+      this.#group = { id: groupId, coordinator: new Coordinator(this.#cluster, groupId, this.#lane) }
     }
     return this.#call(this.#group.coordinator, async (connection) => {
       const { topics } = await connection.request(
@@ -200,15 +189,8 @@ export class TransactionRequests {
     this.#cluster.closeLane(this.#lane)
   }
 
-  #call<T>(
-    coordinator: Coordinator,
-    attempt: (connection: BrokerConnection) => Promise<T>,
-  ): Promise<T> {
-    const limits = {
-      timeoutMs: this.#timeoutMs,
-      firstBackoffMs: FIRST_BACKOFF_MS,
-      isCancelled: () => this.#isClosed,
-    }
+  #call<T>(coordinator: Coordinator, attempt: (connection: BrokerConnection) => Promise<T>): Promise<T> {
+    const limits = { timeoutMs: this.#timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS, isCancelled: () => this.#isClosed }
     return coordinator.call(limits, async (connection) => {
       if (this.#isClosed) {
         this.#cluster.closeLane(this.#lane)

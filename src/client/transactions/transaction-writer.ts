@@ -6,11 +6,7 @@ import { keyOf, type TopicPartition } from '../partition-offsets.ts'
 import type { ProducerIdentity } from '../produce-batch.ts'
 import type { ProducerOptions } from '../producer-options.ts'
 import { Producer } from '../producer.ts'
-import {
-  REQUEST_VERSIONS_MAX,
-  type TransactionProtocol,
-  type TransactionRequests,
-} from './transaction-requests.ts'
+import { REQUEST_VERSIONS_MAX, type TransactionProtocol, type TransactionRequests } from './transaction-requests.ts'
 
 export interface TransactionWriterOptions {
   readonly transactionalId: string

@@ -31,14 +31,7 @@ export interface TransactionalProducerOptions {
   readonly producer?: Partial<ProducerOptions>
 }
 
-export type TransactionalProducerState =
-  | 'new'
-  | 'ready'
-  | 'open'
-  | 'abortable'
-  | 'committing'
-  | 'aborting'
-  | 'failed'
+export type TransactionalProducerState = 'new' | 'ready' | 'open' | 'abortable' | 'committing' | 'aborting' | 'failed'
 
 const TIMEOUT_MS_DEFAULT = 60_000
 
@@ -213,11 +206,7 @@ export class TransactionalProducer {
     this.#fail(new TransactionError('fatal', new ClientError('closed', 'the producer is closed')))
   }
 
-  async #step(
-    name: string,
-    allowed: readonly TransactionalProducerState[],
-    run: () => Promise<void>,
-  ): Promise<void> {
+  async #step(name: string, allowed: readonly TransactionalProducerState[], run: () => Promise<void>): Promise<void> {
     if (this.#isBusy) throw new ClientError('invalid', `${name}: another call has not finished`)
     if (!allowed.includes(this.#state)) {
       throw this.#failure ?? new ClientError('invalid', `${name} in the state ${this.#state}`)
@@ -253,8 +242,7 @@ export class TransactionalProducer {
 
   /** For a call that can be repeated, and that commits nothing. */
   #interrupted(error: unknown): TransactionError {
-    if (isTransient(error) && this.#state !== 'failed')
-      return new TransactionError('unknown', error)
+    if (isTransient(error) && this.#state !== 'failed') return new TransactionError('unknown', error)
     return this.#fail(new TransactionError(isFencing(error) ? 'fenced' : 'fatal', error))
   }
 
@@ -285,8 +273,7 @@ export class TransactionalProducer {
       () => (progress.mayHaveEnded = true),
     )
     // Within one epoch a delayed request would act on the next transaction (KAFKA-17754), and a sequence can't skip a gap.
-    this.#needsEpoch =
-      this.#protocol === 1 && (this.#requests.hasStrayRequest || this.#writer?.isBroken === true)
+    this.#needsEpoch = this.#protocol === 1 && (this.#requests.hasStrayRequest || this.#writer?.isBroken === true)
   }
 
   async #newEpoch(): Promise<void> {

@@ -18,9 +18,7 @@ import {
 } from './heartbeat.ts'
 
 const number = fc.oneof(fc.nat(300), fc.maxSafeNat())
-const id = fc
-  .string({ unit: 'grapheme', minLength: 1, maxLength: 20 })
-  .filter((text) => Buffer.byteLength(text) <= 64)
+const id = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 20 }).filter((text) => Buffer.byteLength(text) <= 64)
 const epoch = fc.nat(0x7fff_ffff).map(asLeaderEpoch)
 
 /** As the decoder makes them, with a prototype. */
@@ -32,9 +30,7 @@ function newsOf<T>(entry: fc.Arbitrary<T>): fc.Arbitrary<News<T & { readonly ver
   const parts = fc.record({
     after: fc.nat(1_000_000),
     beyond: fc.nat(5),
-    steps: fc.array(fc.record({ step: fc.integer({ min: 1, max: 300 }), entry }), {
-      maxLength: 20,
-    }),
+    steps: fc.array(fc.record({ step: fc.integer({ min: 1, max: 300 }), entry }), { maxLength: 20 }),
   })
   return parts.map(({ after, beyond, steps }) => {
     let version = after
@@ -47,10 +43,7 @@ const claims: fc.Arbitrary<News<ClaimNews>> = newsOf(
   fc.record({ group: id.map(asLogId), epoch: fc.option(epoch, { nil: undefined }) }),
 )
 const objections: fc.Arbitrary<News<ObjectionNews>> = newsOf(
-  fc.record({
-    claim: number,
-    objection: fc.oneof(fc.constantFrom('unknown' as const, 'withdrawn' as const), epoch),
-  }),
+  fc.record({ claim: number, objection: fc.oneof(fc.constantFrom('unknown' as const, 'withdrawn' as const), epoch) }),
 )
 const heartbeat: fc.Arbitrary<Heartbeat> = recordOf({
   fromBoot: id,
@@ -60,19 +53,11 @@ const heartbeat: fc.Arbitrary<Heartbeat> = recordOf({
   seq: number,
   urgent: fc.boolean(),
   round: number,
-  receipt: recordOf({
-    seq: number,
-    claims: number,
-    objections: number,
-    status: number,
-    round: number,
-  }),
+  receipt: recordOf({ seq: number, claims: number, objections: number, status: number, round: number }),
   objectionsVersion: number,
   claims: fc.option(claims, { nil: undefined }),
   objections: fc.option(objections, { nil: undefined }),
-  status: fc.option(fc.record({ version: number, bytes: fc.uint8Array({ maxLength: 1_024 }) }), {
-    nil: undefined,
-  }),
+  status: fc.option(fc.record({ version: number, bytes: fc.uint8Array({ maxLength: 1_024 }) }), { nil: undefined }),
 })
 
 const plain = (message: Heartbeat | undefined): unknown =>
@@ -95,10 +80,7 @@ test('the bounds by which frames are filled hold', () => {
       const bytesWith = (parts: Partial<Heartbeat>): number =>
         encodeHeartbeat({ ...message, claims: undefined, objections: undefined, ...parts }).length
       const alone = bytesWith({})
-      const claimBytes = someClaims.entries.reduce(
-        (sum, { group }) => sum + claimBytesMax(group),
-        24,
-      )
+      const claimBytes = someClaims.entries.reduce((sum, { group }) => sum + claimBytesMax(group), 24)
       assert.ok(bytesWith({ claims: someClaims }) - alone <= claimBytes)
       const objectionBytes = someObjections.entries.length * objectionBytesMax + 24
       assert.ok(bytesWith({ objections: someObjections }) - alone <= objectionBytes)
@@ -121,10 +103,7 @@ test('every shorter and every longer frame is refused', () => {
 })
 
 test('a changed frame is refused, or read as what it says', () => {
-  const change = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), {
-    minLength: 1,
-    maxLength: 3,
-  })
+  const change = fc.array(fc.record({ at: fc.nat(), byte: fc.nat(255) }), { minLength: 1, maxLength: 3 })
   fc.assert(
     fc.property(heartbeat, change, (message, changes) => {
       const bytes = Uint8Array.from(encodeHeartbeat(message))
@@ -155,10 +134,7 @@ test('another version, unknown flags, a frame too long and a count too large are
   for (const version of [1, 3]) {
     assert.equal(decodeHeartbeat(Uint8Array.of(version, ...bytes.subarray(1))), undefined)
   }
-  assert.equal(
-    decodeHeartbeat(Uint8Array.from(bytes, (byte, i) => (i === 1 ? byte | 16 : byte))),
-    undefined,
-  )
+  assert.equal(decodeHeartbeat(Uint8Array.from(bytes, (byte, i) => (i === 1 ? byte | 16 : byte))), undefined)
   assert.equal(decodeHeartbeat(new Uint8Array(HEARTBEAT_BYTES_MAX + 1)), undefined)
   const head = encodeHeartbeat({
     ...message,

@@ -176,8 +176,7 @@ function decode(input: Reader): Heartbeat {
   if (flags > FLAGS_ALL) throw new Malformed()
   const head = decodeHead(input)
   const claims = (flags & FLAG.claims) === 0 ? undefined : decodeNews(input, decodeClaim)
-  const objections =
-    (flags & FLAG.objections) === 0 ? undefined : decodeNews(input, decodeObjection)
+  const objections = (flags & FLAG.objections) === 0 ? undefined : decodeNews(input, decodeObjection)
   const status = (flags & FLAG.status) === 0 ? undefined : decodeStatus(input)
   input.end()
   return { ...head, urgent: (flags & FLAG.urgent) !== 0, claims, objections, status }

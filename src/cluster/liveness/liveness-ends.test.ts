@@ -50,9 +50,7 @@ test('a read is confirmed for the epoch that is claimed, for no other', async ()
   await world.runFor(50)
   const [one] = world.nodes
   const voters = world.nodes.map(({ id }) => id)
-  const confirmed = Promise.all(
-    [2, 3, 4].map((at) => one!.liveness.confirm(group, voterSetOf(voters), epoch(at))),
-  )
+  const confirmed = Promise.all([2, 3, 4].map((at) => one!.liveness.confirm(group, voterSetOf(voters), epoch(at))))
   await world.runFor(500)
   assert.deepEqual(await confirmed, [false, true, false])
 })

@@ -35,12 +35,7 @@ export interface LivenessHandlers {
 }
 
 export interface LivenessOptions {
-  readonly env: {
-    readonly clock: Clock
-    readonly timers: Timers
-    readonly random: Random
-    readonly log: Logger
-  }
+  readonly env: { readonly clock: Clock; readonly timers: Timers; readonly random: Random; readonly log: Logger }
   readonly self: Process
   /** The others. */
   readonly peers: readonly NodeId[]

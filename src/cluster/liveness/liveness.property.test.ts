@@ -35,13 +35,7 @@ class Schedule {
   readonly #faults: ReadonlySet<string>
 
   constructor(seed: number, nodes: number) {
-    this.world = new World({
-      seed,
-      nodes,
-      intervalMs: 20,
-      electionTimeoutMs: 200,
-      confirmTimeoutMs: 300,
-    })
+    this.world = new World({ seed, nodes, intervalMs: 20, electionTimeoutMs: 200, confirmTimeoutMs: 300 })
     this.#faults = new Set(faults.filter(() => this.world.sim.chance.chance(0.4)))
     for (const node of this.world.nodes) {
       this.led.set(node, new Map())

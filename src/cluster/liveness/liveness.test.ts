@@ -9,8 +9,7 @@ const epoch = asLeaderEpoch
 const voters = (world: World): World['nodes'][number]['id'][] => world.nodes.map(({ id }) => id)
 
 /** Law R8: node 2 may stay quiet as a follower of node 1. */
-const supports = (world: World): boolean =>
-  world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
+const supports = (world: World): boolean => world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
 test('a killed process is down at once, and up again under its new boot id', async () => {
   const world = await started()
@@ -190,21 +189,10 @@ test('a read is confirmed by a majority within a round trip', async () => {
   await world.runFor(50)
   const before = world.sim.nowMs
   const { liveness } = world.node(1)
-  assert.equal(
-    await world.sim.settle(liveness.confirm(group, voterSetOf(voters(world)), epoch(3))),
-    true,
-  )
+  assert.equal(await world.sim.settle(liveness.confirm(group, voterSetOf(voters(world)), epoch(3))), true)
   assert.ok(world.sim.nowMs - before < 1.3, `${world.sim.nowMs - before} ms`)
-  assert.equal(
-    await liveness.confirm(group, voterSetOf(voters(world)), epoch(2)),
-    false,
-    'no such claim',
-  )
-  assert.equal(
-    await liveness.confirm(group, voterSetOf([world.node(1).id]), epoch(3)),
-    true,
-    'sole voter',
-  )
+  assert.equal(await liveness.confirm(group, voterSetOf(voters(world)), epoch(2)), false, 'no such claim')
+  assert.equal(await liveness.confirm(group, voterSetOf([world.node(1).id]), epoch(3)), true, 'sole voter')
 })
 
 test('a read right after the claim is confirmed: the claim travels with the round', async () => {
@@ -237,8 +225,7 @@ test('a read is not confirmed where a majority is missing, contested or given up
   lead(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
-  const confirm = (): Promise<boolean> =>
-    liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
+  const confirm = (): Promise<boolean> => liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   world.node(2).pause()
   world.node(3).pause()
   const missing = confirm()
@@ -265,8 +252,7 @@ test('a voter that cannot vouch for its epoch is not counted', async () => {
   lead(world, 3)
   await world.runFor(50)
   const { liveness } = world.node(1)
-  const confirm = (): Promise<boolean> =>
-    liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
+  const confirm = (): Promise<boolean> => liveness.confirm(group, voterSetOf(voters(world)), epoch(3))
   assert.equal(await world.sim.settle(confirm(), { withinMs: 500 }), false)
   world.node(2).unknown.delete(group)
   world.node(2).liveness.termChanged(group)
@@ -303,10 +289,7 @@ test('a slow voter delays its own groups only', async () => {
   const begun = world.sim.nowMs
   const slowOne = liveness.confirm(slow, voterSetOf(voters(world)), epoch(3))
   for (let i = 0; i < 10; i++) {
-    assert.equal(
-      await world.sim.settle(liveness.confirm(group, voterSetOf(voters(world)), epoch(3))),
-      true,
-    )
+    assert.equal(await world.sim.settle(liveness.confirm(group, voterSetOf(voters(world)), epoch(3))), true)
   }
   assert.ok(world.sim.nowMs - begun < 20, `${world.sim.nowMs - begun} ms`)
   assert.equal(await world.sim.settle(slowOne), true)

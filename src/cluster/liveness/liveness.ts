@@ -225,11 +225,7 @@ export class Liveness {
     if (frame.objections !== undefined) this.#takeObjections(peer, frame.objections)
     if (peer.pairing !== pairing) return
     const { receipt, objectionsVersion } = frame
-    pairing.answer = {
-      round: receipt.round,
-      claims: receipt.claims,
-      objections: objectionsVersion,
-    }
+    pairing.answer = { round: receipt.round, claims: receipt.claims, objections: objectionsVersion }
     this.#rounds.advanced(peer.nodeId)
     if (frame.claims !== undefined) this.#takeClaims(peer, frame.claims)
     if (peer.pairing !== pairing) return
@@ -413,11 +409,6 @@ export class Liveness {
   }
 
   get #own(): OwnNews {
-    return {
-      bootId: this.#options.self.bootId,
-      claims: this.#claims,
-      status: this.#status,
-      round: this.#rounds.round,
-    }
+    return { bootId: this.#options.self.bootId, claims: this.#claims, status: this.#status, round: this.#rounds.round }
   }
 }

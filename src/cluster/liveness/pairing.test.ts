@@ -72,10 +72,7 @@ test('a gap in the objections is not taken in', async () => {
   const node = OnePeer.up()
   node.liveness.claim(group, epoch(3))
   await node.turn()
-  node.tell({
-    objections: { after: 5, through: 6, entries: [{ ...objection, version: 6 }] },
-    urgent: true,
-  })
+  node.tell({ objections: { after: 5, through: 6, entries: [{ ...objection, version: 6 }] }, urgent: true })
   assert.deepEqual(node.takeEvents(), [])
   assert.equal(node.last().receipt.objections, 0)
   node.tell({ objections: { after: 0, through: 1, entries: [objection] }, urgent: true })
@@ -96,10 +93,7 @@ test('an objection that is no higher epoch makes the peer uncounted, nothing els
   assert.deepEqual(node.takeEvents(), [])
   assert.equal(await Promise.race([confirmed, node.turn()]), undefined, 'not yet')
   const withdrawn = { version: 2, claim: 1, objection: 'withdrawn' as const }
-  node.tell(
-    { objections: { after: 1, through: 2, entries: [withdrawn] }, objectionsVersion: 2 },
-    { claims: 1, round },
-  )
+  node.tell({ objections: { after: 1, through: 2, entries: [withdrawn] }, objectionsVersion: 2 }, { claims: 1, round })
   assert.equal(await node.sim.settle(confirmed), true)
 })
 

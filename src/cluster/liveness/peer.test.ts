@@ -8,11 +8,7 @@ import { LivePeer, type OwnNews } from './peer.ts'
 import { VersionedList } from './versioned-list.ts'
 
 /** Node 1 with three changes of its claims, an objection to node 2's and a status. */
-function pair(): {
-  readonly peer: LivePeer
-  readonly own: OwnNews
-  readonly next: () => Heartbeat
-} {
+function pair(): { readonly peer: LivePeer; readonly own: OwnNews; readonly next: () => Heartbeat } {
   const claims = new VersionedList<LogId, LeaderEpoch>()
   for (const name of ['a', 'b', 'c']) claims.set(asLogId(name), asLeaderEpoch(1))
   const status = { version: 1, bytes: Uint8Array.of(7) }
@@ -44,18 +40,12 @@ test('what the peer has not got is told again; what it has is not', () => {
   assert.ok(peer.answered(lost, 1_001))
   peer.confirmed(lost)
   const again = next()
-  assert.deepEqual(
-    [again.claims?.entries.length, again.objections?.entries.length, again.status?.version],
-    [2, 1, 1],
-  )
+  assert.deepEqual([again.claims?.entries.length, again.objections?.entries.length, again.status?.version], [2, 1, 1])
   const all = answer(again, { seq: again.seq, claims: 3, objections: 1, status: 1 })
   assert.ok(peer.answered(all, 1_002))
   peer.confirmed(all)
   const nothing = next()
-  assert.deepEqual(
-    [nothing.claims, nothing.objections, nothing.status],
-    [undefined, undefined, undefined],
-  )
+  assert.deepEqual([nothing.claims, nothing.objections, nothing.status], [undefined, undefined, undefined])
   assert.ok(!peer.hasNews(own))
   own.claims.set(asLogId('d'), asLeaderEpoch(1))
   assert.ok(peer.hasNews(own))
@@ -70,19 +60,12 @@ test('a peer that says it has more than it was sent is told what comes all the s
   own.claims.set(asLogId('d'), asLeaderEpoch(1))
   peer.pairing.objections.set(2, 'unknown')
   const frame = peer.compose({ ...own, status: { ...own.status, version: 2 } }, false)
-  assert.deepEqual(
-    [frame.claims?.entries.length, frame.objections?.entries.length, frame.status?.version],
-    [1, 1, 2],
-  )
+  assert.deepEqual([frame.claims?.entries.length, frame.objections?.entries.length, frame.status?.version], [1, 1, 2])
 })
 
 test('nothing is told before the peer is up, and nothing new before the last news was answered', () => {
   const { peer, own, next } = pair()
-  const news = ({ claims, objections, status }: Heartbeat): unknown[] => [
-    claims,
-    objections,
-    status,
-  ]
+  const news = ({ claims, objections, status }: Heartbeat): unknown[] => [claims, objections, status]
   const nothing = [undefined, undefined, undefined]
   peer.up = false
   assert.deepEqual(news(next()), nothing)

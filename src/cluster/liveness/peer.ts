@@ -277,11 +277,7 @@ export class LivePeer {
     return {
       after,
       through,
-      entries: entries.map(({ version, key, value }) => ({
-        version,
-        claim: key,
-        objection: value ?? 'withdrawn',
-      })),
+      entries: entries.map(({ version, key, value }) => ({ version, claim: key, objection: value ?? 'withdrawn' })),
     }
   }
 }

@@ -28,9 +28,7 @@ class Node {
 
   confirm(group = A, voters = ALL, next?: NodeId[]): { value: boolean | undefined } {
     const followed: { value: boolean | undefined } = { value: undefined }
-    void this.rounds
-      .confirm(group, 1, voterSetOf(voters, next))
-      .then((value) => (followed.value = value))
+    void this.rounds.confirm(group, 1, voterSetOf(voters, next)).then((value) => (followed.value = value))
     return followed
   }
 

@@ -6,8 +6,7 @@ import { test } from 'node:test'
 import { GROUP as group, lead, started, type World } from './testing/world.ts'
 
 /** Law R8: node 2 may stay quiet as a follower of node 1. */
-const supports = (world: World): boolean =>
-  world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
+const supports = (world: World): boolean => world.node(2).liveness.claimsOf(world.node(1).id).get(group)?.epoch === 3
 
 test('silence in one direction is silence for both, and both come back', async () => {
   const world = await started()

@@ -8,10 +8,7 @@ import { VersionedList } from './versioned-list.ts'
 const keys = ['a', 'b', 'c', 'd', 'e', 'f']
 const step = fc.oneof(
   { weight: 4, arbitrary: fc.record({ kind: fc.constant('set'), key: fc.constantFrom(...keys) }) },
-  {
-    weight: 2,
-    arbitrary: fc.record({ kind: fc.constant('remove'), key: fc.constantFrom(...keys) }),
-  },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constant('remove'), key: fc.constantFrom(...keys) }) },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant('read'), key: fc.constantFrom(...keys) }) },
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('prune'), key: fc.constant('') }) },
 )
@@ -92,10 +89,7 @@ test('a version is of what it set, while that stands', () => {
   list.set('b', 2)
   assert.deepEqual([list.at(1)?.value, list.at(2)?.value, list.at(3)], [1, 2, undefined])
   for (let i = 0; i < 100; i++) list.set('a', i)
-  assert.deepEqual(
-    [list.at(1), list.at(50), list.at(list.version)?.value],
-    [undefined, undefined, 99],
-  )
+  assert.deepEqual([list.at(1), list.at(50), list.at(list.version)?.value], [undefined, undefined, 99])
   list.remove('b')
   assert.equal(list.at(list.version), undefined)
 })

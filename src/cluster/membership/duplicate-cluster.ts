@@ -35,20 +35,14 @@ export function isDuplicateOf(own: ThisCluster, other: OtherCluster): boolean {
     return isSameAddress(original, founder)
   }
   const isShard = (member: Member): boolean =>
-    founders.some(
-      ({ host, port }) =>
-        member.host === host && member.port > port && member.port < port + own.shards,
-    )
+    founders.some(({ host, port }) => member.host === host && member.port > port && member.port < port + own.shards)
   // A machine that the other cluster never had was added on purpose, and a removal was made on purpose.
   const wasScaled =
     own.list.removed.length > 0 ||
     own.list.members.some(
       (member) =>
-        !founders.includes(member) &&
-        !isShard(member) &&
-        !other.list.members.some((one) => isSameAddress(one, member)),
+        !founders.includes(member) && !isShard(member) && !other.list.members.some((one) => isSameAddress(one, member)),
     )
-  const reachesItsClients =
-    other.kafkaPorts?.some((port) => own.kafkaPorts.includes(port)) ?? self.addressEpoch === 0
+  const reachesItsClients = other.kafkaPorts?.some((port) => own.kafkaPorts.includes(port)) ?? self.addressEpoch === 0
   return founders.every(takesPlace) && !wasScaled && reachesItsClients
 }

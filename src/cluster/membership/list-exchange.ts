@@ -88,8 +88,7 @@ export class ListExchange {
     const isCutOff = !states.some(({ connected }) => connected)
     this.#timer = env.timers.after(CHECK_MS, () => this.#checkPeers(isCutOff ? seeds : []))
     const stale = states.filter(
-      ({ mismatch }) =>
-        mismatch === 'identity' || (mismatch === 'one-way' && membership.list !== undefined),
+      ({ mismatch }) => mismatch === 'identity' || (mismatch === 'one-way' && membership.list !== undefined),
     )
     for (const { address, mismatch } of stale) {
       void this.#run(this.#call(address, { isOneWay: mismatch === 'one-way' }))
@@ -161,8 +160,7 @@ export class ListExchange {
     if (from.nodeId === cluster.nodeId || (connected !== undefined && connected !== from.bootId)) {
       return { kind: 'refused', reason: `another process of node ${from.nodeId} is running` }
     }
-    const isCurrent =
-      cluster.store.replacedDirectories.current(voterOf(from.directoryId)) === from.directoryId
+    const isCurrent = cluster.store.replacedDirectories.current(voterOf(from.directoryId)) === from.directoryId
     if (list !== null && isCurrent) membership.merge(list)
     return { kind: 'list', list: membership.list ?? null }
   }

@@ -24,10 +24,7 @@ export interface MemberFile {
 }
 
 /** Undefined: there is none. Fails with StoreError `corrupt`, or DiskError. */
-export async function readMemberFile(
-  disk: Disk,
-  directory: string,
-): Promise<MemberFile | undefined> {
+export async function readMemberFile(disk: Disk, directory: string): Promise<MemberFile | undefined> {
   if ((await disk.stat(directory))?.kind !== 'directory') return undefined
   const path = `${directory}/${MEMBER_FILE}`
   const bytes = await readFileIfThere(disk, path)
@@ -52,8 +49,7 @@ export function decodeMemberFile(bytes: Uint8Array, path: string): MemberFile {
       throw new StoreError('corrupt', `${path} was written by a newer version of Chronik`)
     }
     const { nodeId, peers, list } = fieldsOf(content, 'content')
-    if (format !== FORMAT || crc !== crcOf(content))
-      throw new ProtocolError('its checksum is wrong')
+    if (format !== FORMAT || crc !== crcOf(content)) throw new ProtocolError('its checksum is wrong')
     return {
       nodeId: orNull(nodeId, parseNodeId),
       peers: listOf(peers, 'peers', parsePeerAddress),
@@ -68,5 +64,4 @@ export function decodeMemberFile(bytes: Uint8Array, path: string): MemberFile {
   }
 }
 
-const crcOf = (content: unknown): number =>
-  crc32c(new TextEncoder().encode(JSON.stringify(content)))
+const crcOf = (content: unknown): number => crc32c(new TextEncoder().encode(JSON.stringify(content)))

@@ -5,13 +5,7 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { decodeMemberFile, encodeMemberFile } from './member-file.ts'
-import {
-  type Member,
-  type MemberList,
-  mergeLists,
-  withAnnounced,
-  withPeersOption,
-} from './member-list.ts'
+import { type Member, type MemberList, mergeLists, withAnnounced, withPeersOption } from './member-list.ts'
 import {
   decodeMemberRequest,
   decodeMemberResponse,
@@ -43,10 +37,7 @@ test('--peers changes an address only where the operator has changed it', () => 
   const before = [at(1), at(2)]
   assert.equal(hostsOf(withPeersOption(list, { peers: before, before })), 'n1,moved')
   assert.equal(hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2, 'b')], before })), 'a,b')
-  assert.equal(
-    hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2)], before: [] })),
-    'a,moved',
-  )
+  assert.equal(hostsOf(withPeersOption(list, { peers: [at(1, 'a'), at(2)], before: [] })), 'a,moved')
 })
 
 const list = withAnnounced(listOf([2, 4], [1]), at(4, '::1'))
@@ -67,19 +58,8 @@ test('membership messages of version 1 are read', () => {
   const requests: MemberRequest[] = [
     { kind: 'list', list },
     {
-      ...{
-        kind: 'join',
-        list: null,
-        nodeId: null,
-        address: { host: 'n5', port: 9192 },
-        isEmpty: true,
-      },
-      ...{
-        machine: 'm',
-        levels: { min: 1, max: 12 },
-        listenerNames: ['LAN'],
-        lostDirectories: ['d5'],
-      },
+      ...{ kind: 'join', list: null, nodeId: null, address: { host: 'n5', port: 9192 }, isEmpty: true },
+      ...{ machine: 'm', levels: { min: 1, max: 12 }, listenerNames: ['LAN'], lostDirectories: ['d5'] },
     },
   ]
   const responses: MemberResponse[] = [

@@ -36,8 +36,7 @@ export function mergeLists(own: MemberList, other: MemberList): MemberList {
   for (const member of [...own.members, ...other.members]) {
     const known = members.get(member.nodeId)
     const isNewer =
-      known === undefined ||
-      (known.directoryId === member.directoryId && known.addressEpoch < member.addressEpoch)
+      known === undefined || (known.directoryId === member.directoryId && known.addressEpoch < member.addressEpoch)
     if (isNewer && !removed.has(member.nodeId)) members.set(member.nodeId, member)
   }
   return {
@@ -61,9 +60,7 @@ export function withAnnounced(list: MemberList, { nodeId, host, port }: PeerAddr
 export function withReannounced(own: MemberList, other: MemberList, nodeId: NodeId): MemberList {
   const stale = memberOf(other, nodeId)
   const members = own.members.map((member) =>
-    member.nodeId !== nodeId ||
-    stale?.directoryId !== member.directoryId ||
-    isSameAddress(member, stale)
+    member.nodeId !== nodeId || stale?.directoryId !== member.directoryId || isSameAddress(member, stale)
       ? member
       : { ...member, addressEpoch: Math.max(member.addressEpoch, stale.addressEpoch + 1) },
   )

@@ -7,15 +7,7 @@ import type { LevelRange } from '../../base/format-level.ts'
 import type { Timers } from '../../env/env.ts'
 import { type Connection, type NetAddress, NetError } from '../../env/network.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
-import {
-  fieldsOf,
-  wholeNumberOf,
-  listOf,
-  MalformedJson,
-  orNull,
-  parseJson,
-  textOf,
-} from './json-fields.ts'
+import { fieldsOf, wholeNumberOf, listOf, MalformedJson, orNull, parseJson, textOf } from './json-fields.ts'
 import { type MemberList, parseMemberList, parseNetAddress, parseNodeId } from './member-list.ts'
 
 const VERSION = 1
@@ -73,8 +65,7 @@ function fieldsIn(body: Uint8Array): Readonly<Record<string, unknown>> {
   return fields
 }
 
-const textsOf = (value: unknown, field: string): string[] =>
-  listOf(value, field, (text) => textOf(text, field))
+const textsOf = (value: unknown, field: string): string[] => listOf(value, field, (text) => textOf(text, field))
 
 /** Throws ProtocolError. */
 export function decodeMemberRequest(body: Uint8Array): MemberRequest {
@@ -82,9 +73,7 @@ export function decodeMemberRequest(body: Uint8Array): MemberRequest {
   const list = orNull(rest['list'], parseMemberList)
   if (kind === 'list') {
     if (rest['kafkaPorts'] === undefined) return { kind, list }
-    const kafkaPorts = listOf(rest['kafkaPorts'], 'kafkaPorts', (port) =>
-      wholeNumberOf(port, 'kafkaPorts', 65_535),
-    )
+    const kafkaPorts = listOf(rest['kafkaPorts'], 'kafkaPorts', (port) => wholeNumberOf(port, 'kafkaPorts', 65_535))
     return { kind, list, kafkaPorts }
   }
   if (kind !== 'join') throw new MalformedJson('kind')
@@ -108,20 +97,11 @@ export function decodeMemberResponse(body: Uint8Array): MemberResponse {
   if (kind === 'list') return { kind, list: orNull(list, parseMemberList) }
   if (kind === 'refused' || kind === 'retry') return { kind, reason: textOf(reason, 'reason') }
   if (kind !== 'admitted') throw new MalformedJson('kind')
-  return {
-    kind,
-    nodeId: parseNodeId(nodeId),
-    list: parseMemberList(list),
-    replaced: textsOf(replaced, 'replaced'),
-  }
+  return { kind, nodeId: parseNodeId(nodeId), list: parseMemberList(list), replaced: textsOf(replaced, 'replaced') }
 }
 
 /** Starts the connection and reads one message body. Fails with NetError or ProtocolError, and then destroys the connection. */
-export function readMemberMessage(
-  connection: Connection,
-  timers: Timers,
-  timeoutMs: number,
-): Promise<Uint8Array> {
+export function readMemberMessage(connection: Connection, timers: Timers, timeoutMs: number): Promise<Uint8Array> {
   const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>()
   let bytes: Buffer | undefined = Buffer.alloc(0)
   const fail = (error: Error): void => {
@@ -131,9 +111,7 @@ export function readMemberMessage(
     reject(error)
     connection.destroy()
   }
-  const timeout = timers.after(timeoutMs, () =>
-    fail(new NetError('ETIMEDOUT', `no message within ${timeoutMs} ms`)),
-  )
+  const timeout = timers.after(timeoutMs, () => fail(new NetError('ETIMEDOUT', `no message within ${timeoutMs} ms`)))
   connection.start({
     onData: (chunk) => {
       if (bytes === undefined) return

@@ -90,9 +90,7 @@ export class MemberTable {
     if (other.clusterId !== (this.#clusterId ?? other.clusterId)) return
     const empty = { clusterId: other.clusterId, members: [], removed: [] }
     this.#set(
-      this.#list === undefined
-        ? this.#withPeersOption(mergeLists(empty, other), [])
-        : mergeLists(this.#list, other),
+      this.#list === undefined ? this.#withPeersOption(mergeLists(empty, other), []) : mergeLists(this.#list, other),
     )
   }
 
@@ -126,10 +124,7 @@ export class MemberTable {
   /** This node's own address is announced instead, under a new epoch, or the other nodes would keep the old one. */
   #withPeersOption(list: MemberList, before: readonly PeerAddress[]): MemberList {
     const { self, peers } = this.#options
-    return withPeersOption(list, {
-      peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId),
-      before,
-    })
+    return withPeersOption(list, { peers: peers.filter(({ nodeId }) => nodeId !== self.nodeId), before })
   }
 
   #set(next: MemberList): void {
@@ -140,8 +135,7 @@ export class MemberTable {
     if (this.#closed || JSON.stringify(list) === JSON.stringify(before)) return
     this.#list = list
     const addressesChanged = list.members.some(
-      ({ nodeId, addressEpoch }) =>
-        addressEpoch > ((before && memberOf(before, nodeId))?.addressEpoch ?? 0),
+      ({ nodeId, addressEpoch }) => addressEpoch > ((before && memberOf(before, nodeId))?.addressEpoch ?? 0),
     )
     for (const listener of this.#listeners) listener(list, addressesChanged)
     const written = this.flush()

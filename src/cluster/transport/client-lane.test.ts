@@ -53,10 +53,7 @@ test('a client of another node is known as the node that it is', async () => {
 test('a node that takes no clients says so, and stays connected', async () => {
   const { simulation, one, two } = await twoNodes()
   const refused = one.transport.connectClient(asNodeId(2), 1_000)
-  await assert.rejects(
-    simulation.settle(refused),
-    (error) => error instanceof NetError && error.code === NOT_TAKEN,
-  )
+  await assert.rejects(simulation.settle(refused), (error) => error instanceof NetError && error.code === NOT_TAKEN)
   await simulation.run({ untilMs: simulation.nowMs + 3_000 })
   assert.ok(allUp([one, two]))
   two.host.kill()

@@ -5,12 +5,7 @@
 import { assert } from '../../base/assert.ts'
 import { asNodeId } from '../../base/brand.ts'
 import { hostPort } from '../../base/hosts.ts'
-import {
-  type Connection,
-  type ConnectionHandlers,
-  NetError,
-  type NetAddress,
-} from '../../env/network.ts'
+import { type Connection, type ConnectionHandlers, NetError, type NetAddress } from '../../env/network.ts'
 import { DiallerHandshake, type DiallerStep, type HandshakeFault } from './handshake.ts'
 import { keyFor, shouldEncrypt } from './encryption.ts'
 import type { TransportContext } from './transport-context.ts'
@@ -38,10 +33,7 @@ export class HandshakeTimeout extends NetError {
   }
 }
 
-export type DialContext = Pick<
-  TransportContext,
-  'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'
->
+export type DialContext = Pick<TransportContext, 'env' | 'self' | 'secret' | 'encryption' | 'nonce' | 'opened' | 'gone'>
 
 /** A connection after its handshake, as if it had just been made. Whoever started it passes on what happens to it. */
 export class HandedConnection implements Connection {
@@ -117,11 +109,7 @@ export function dialClient(
 }
 
 /** To whichever node listens at the address. Fails with NetError. */
-export function dialMember(
-  context: DialContext,
-  { host, port }: NetAddress,
-  timeoutMs: number,
-): Promise<Connection> {
+export function dialMember(context: DialContext, { host, port }: NetAddress, timeoutMs: number): Promise<Connection> {
   const encrypts = context.encryption?.policy === 'required'
   return dial(context, { nodeId: asNodeId(0), host, port }, { timeoutMs, encrypts, lane: 'member' })
 }
@@ -132,11 +120,7 @@ interface DialOptions {
   readonly encrypts: boolean
 }
 
-async function dial(
-  context: DialContext,
-  to: PeerAddress,
-  options: DialOptions,
-): Promise<Connection> {
+async function dial(context: DialContext, to: PeerAddress, options: DialOptions): Promise<Connection> {
   const { lane, timeoutMs, encrypts } = options
   const name = lane === 'client' ? `node ${to.nodeId}` : hostPort(to)
   const { env, self, secret, encryption } = context
@@ -178,8 +162,7 @@ async function dial(
   }
   context.opened(connection)
   connection.start({
-    onData: (chunk) =>
-      handed === undefined ? take(handshake.receive(chunk)) : handed.received(chunk),
+    onData: (chunk) => (handed === undefined ? take(handshake.receive(chunk)) : handed.received(chunk)),
     onDrain: () => handed?.drained(),
     onClose: (error) => {
       context.gone(connection)

@@ -15,10 +15,7 @@ export function marked(nonce: Uint8Array, clusterId: string | undefined): Uint8A
   if (clusterId === undefined) return nonce
   const said = nonce.slice()
   said.set(HEAD)
-  said.set(
-    hmacSha256(HEAD, [new TextEncoder().encode(clusterId)]).subarray(0, MARK_BYTES),
-    HEAD.length,
-  )
+  said.set(hmacSha256(HEAD, [new TextEncoder().encode(clusterId)]).subarray(0, MARK_BYTES), HEAD.length)
   return said
 }
 

@@ -96,11 +96,6 @@ export class Dialler {
 
   #begin(): void {
     const to = this.#to
-    this.#attempt = new OutgoingLink({
-      context: this.#context,
-      to,
-      lane: this.#lane,
-      owner: this.#owner,
-    })
+    this.#attempt = new OutgoingLink({ context: this.#context, to, lane: this.#lane, owner: this.#owner })
   }
 }

@@ -81,19 +81,14 @@ test('who keeps two nodes from encrypting keeps them apart, and gets no frame of
   await simulation.run({ untilMs: 10_000 })
   assert.ok(passed > 5)
   assert.deepEqual([one.heard, two.heard], [[], []])
-  assert.match(
-    two.transport.peers()[0]?.lastError ?? '',
-    /something on the network may be interfering/,
-  )
+  assert.match(two.transport.peers()[0]?.lastError ?? '', /something on the network may be interfering/)
 })
 
 test('a node that requires encryption sends no proof of the secret in the clear', async () => {
   const simulation = new Simulation(4)
   await new SimNode(simulation, 1, [1, 2]).start({ encryption: 'required' })
   const { network } = simulation.host('caller').boot()
-  const connection = await simulation.settle(
-    network.connect({ host: hostName(1), port: RAFT_PORT }),
-  )
+  const connection = await simulation.settle(network.connect({ host: hostName(1), port: RAFT_PORT }))
   const heard: number[] = []
   connection.start({ onData: (chunk) => heard.push(...chunk), onClose: () => {} })
   const from = { nodeId: asNodeId(2), directoryId: 'directory', bootId: 'boot' }

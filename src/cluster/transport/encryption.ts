@@ -20,10 +20,7 @@ export interface TransportEncryption {
 
 const KEY_PURPOSE = new TextEncoder().encode('chronik encryption\n')
 
-const ENDINGS = {
-  able: new TextEncoder().encode('encrypt?'),
-  insists: new TextEncoder().encode('encrypt!'),
-} as const
+const ENDINGS = { able: new TextEncoder().encode('encrypt?'), insists: new TextEncoder().encode('encrypt!') } as const
 const ENDING_BYTES = 8
 
 /** What an acceptor says of itself; undefined: it can't encrypt. */
@@ -37,16 +34,10 @@ export function transportEncryption(
 }
 
 /** The nonce of a welcome. */
-export function offering(
-  nonce: Uint8Array,
-  encryption: TransportEncryption | undefined,
-): Uint8Array {
+export function offering(nonce: Uint8Array, encryption: TransportEncryption | undefined): Uint8Array {
   if (encryption === undefined) return nonce
   const said = nonce.slice()
-  said.set(
-    ENDINGS[encryption.policy === 'required' ? 'insists' : 'able'],
-    NONCE_BYTES - ENDING_BYTES,
-  )
+  said.set(ENDINGS[encryption.policy === 'required' ? 'insists' : 'able'], NONCE_BYTES - ENDING_BYTES)
   return said
 }
 

@@ -59,11 +59,7 @@ async function start(node: SimNode, ledger: Ledger): Promise<void> {
   await node.start({ handlers })
 }
 
-async function misfortune(
-  simulation: Simulation,
-  nodes: readonly SimNode[],
-  ledger: Ledger,
-): Promise<void> {
+async function misfortune(simulation: Simulation, nodes: readonly SimNode[], ledger: Ledger): Promise<void> {
   const { chance, network } = simulation
   const node = chance.pick(nodes)
   const other = chance.pick(nodes.filter((peer) => peer !== node))

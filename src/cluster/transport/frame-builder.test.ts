@@ -23,8 +23,7 @@ test('an entry of 128 KiB fits the first slab, and a larger one is refused', () 
 
 test('after a burst, four slabs are kept for reuse', () => {
   const builder = new FrameBuilder()
-  const burst = () =>
-    Array.from({ length: 8 }, () => ({ free: builder.nextSlab(128 * KIB), slab: builder.bytes }))
+  const burst = () => Array.from({ length: 8 }, () => ({ free: builder.nextSlab(128 * KIB), slab: builder.bytes }))
   const first = burst()
   for (const { free } of first) free()
   const used = new Set(first.map(({ slab }) => slab))

@@ -5,8 +5,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { FrameReader, frameHeader } from './frames.ts'
 
-const frameOf = (payload: Uint8Array): Uint8Array =>
-  new Uint8Array(Buffer.concat([frameHeader([payload]), payload]))
+const frameOf = (payload: Uint8Array): Uint8Array => new Uint8Array(Buffer.concat([frameHeader([payload]), payload]))
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 
 test('a frame has exactly these bytes, whatever chunks its payload comes in', () => {
@@ -22,22 +21,18 @@ test('payloads come out whole and in order, however the stream is cut', () => {
     fc.nat(5_000).map((size) => new Uint8Array(size).fill(size)),
   )
   fc.assert(
-    fc.property(
-      fc.array(payload, { maxLength: 12 }),
-      fc.infiniteStream(fc.nat(3_000)),
-      (sent, cuts) => {
-        const stream = Buffer.concat(sent.map(frameOf))
-        const reader = new FrameReader({ frameBytesMax: 5_000 })
-        const got: string[] = []
-        for (let at = 0; at < stream.byteLength;) {
-          const size = 1 + (cuts.next().value ?? 0)
-          got.push(...reader.push(stream.subarray(at, at + size)).map(hex))
-          at += size
-        }
-        assert.deepEqual(got, sent.filter(({ byteLength }) => byteLength > 0).map(hex))
-        assert.equal(reader.fault, undefined)
-      },
-    ),
+    fc.property(fc.array(payload, { maxLength: 12 }), fc.infiniteStream(fc.nat(3_000)), (sent, cuts) => {
+      const stream = Buffer.concat(sent.map(frameOf))
+      const reader = new FrameReader({ frameBytesMax: 5_000 })
+      const got: string[] = []
+      for (let at = 0; at < stream.byteLength;) {
+        const size = 1 + (cuts.next().value ?? 0)
+        got.push(...reader.push(stream.subarray(at, at + size)).map(hex))
+        at += size
+      }
+      assert.deepEqual(got, sent.filter(({ byteLength }) => byteLength > 0).map(hex))
+      assert.equal(reader.fault, undefined)
+    }),
   )
 })
 

@@ -18,8 +18,7 @@ function withLosses(env: Env, dialled: { lost: boolean }[]): Env {
         const connection = await network.connect(address, options)
         const path = { lost: false }
         dialled.push(path)
-        const write: Connection['write'] = (chunks, onTaken) =>
-          path.lost ? true : connection.write(chunks, onTaken)
+        const write: Connection['write'] = (chunks, onTaken) => (path.lost ? true : connection.write(chunks, onTaken))
         return new Proxy(connection, {
           get: (target, name) => {
             if (name === 'write') return write

@@ -22,33 +22,18 @@ const id = fc.oneof(
   fc.string({ minLength: 1, maxLength: 16, unit: 'grapheme-ascii' }),
   fc.constantFrom('é', '節点', 'x'.repeat(64)),
 )
-const identity = record({
-  nodeId: fc.nat(2 ** 31 - 1).map(asNodeId),
-  directoryId: id,
-  bootId: id,
-})
+const identity = record({ nodeId: fc.nat(2 ** 31 - 1).map(asNodeId), directoryId: id, bootId: id })
 const nonce = fc.uint8Array({ minLength: NONCE_BYTES, maxLength: NONCE_BYTES })
 const message: fc.Arbitrary<HandshakeMessage> = fc.oneof(
   record({
     kind: fc.constant('hello' as const),
-    lane: fc.constantFrom(
-      'control' as const,
-      'data' as const,
-      'client' as const,
-      'member' as const,
-    ),
+    lane: fc.constantFrom('control' as const, 'data' as const, 'client' as const, 'member' as const),
     hasSecret: fc.boolean(),
     from: identity,
     to: fc.nat(2 ** 31 - 1).map(asNodeId),
     nonce,
   }),
-  record({
-    kind: fc.constant('welcome' as const),
-    hasSecret: fc.boolean(),
-    from: identity,
-    nonce,
-    proof: nonce,
-  }),
+  record({ kind: fc.constant('welcome' as const), hasSecret: fc.boolean(), from: identity, nonce, proof: nonce }),
   record({ kind: fc.constant('proof' as const), proof: nonce }),
   fc.constant({ kind: 'accepted' as const }),
   record({
@@ -65,8 +50,7 @@ function sealed(bytes: Uint8Array): Uint8Array {
   return bytes
 }
 
-const faultOf = (decoded: Decoded): string =>
-  decoded.kind === 'fault' ? decoded.fault : decoded.kind
+const faultOf = (decoded: Decoded): string => (decoded.kind === 'fault' ? decoded.fault : decoded.kind)
 
 test('messages come back as they were', () => {
   fc.assert(
@@ -179,9 +163,7 @@ test('arbitrary bytes never throw', () => {
     fc
       .tuple(fc.nat(6), fc.uint8Array({ maxLength: 120 }))
       .map(([kind, body]) =>
-        sealed(
-          Uint8Array.of(...Buffer.from('CHRN'), 0, 1, kind, 0, 0, body.length, ...body, 0, 0, 0, 0),
-        ),
+        sealed(Uint8Array.of(...Buffer.from('CHRN'), 0, 1, kind, 0, 0, body.length, ...body, 0, 0, 0, 0)),
       ),
   )
   fc.assert(fc.property(anyBytes, (bytes) => assert.ok(decodeMessage(bytes).kind.length > 0)))

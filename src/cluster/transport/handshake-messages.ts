@@ -77,10 +77,7 @@ export interface Refused {
 export type HandshakeMessage = Hello | Welcome | Proof | AcceptedMessage | Refused
 
 const KINDS = { hello: 1, welcome: 2, proof: 3, accepted: 4, refused: 5 } as const
-const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<
-  Purpose,
-  number
->
+const LANES = { control: 0, data: 1, client: 2, member: 3 } as const satisfies Record<Purpose, number>
 const PURPOSES = ['control', 'data', 'client', 'member'] as const
 
 /** A cause's number is its place here, for ever; `other` is how an unknown number reads. */
@@ -160,11 +157,7 @@ export type Decoded =
   | { readonly kind: 'incomplete' }
   | { readonly kind: 'message'; readonly message: HandshakeMessage }
   /** `foreign`: no node of ours talks like this. */
-  | {
-      readonly kind: 'fault'
-      readonly fault: 'foreign' | 'version' | 'malformed'
-      readonly detail: string
-    }
+  | { readonly kind: 'fault'; readonly fault: 'foreign' | 'version' | 'malformed'; readonly detail: string }
 
 /**
  * Reads the one message that `bytes` must hold. The two sides take turns, so bytes after it are a fault; no more than
@@ -213,14 +206,7 @@ function readBody(body: BodyReader, kind: number): HandshakeMessage | undefined 
       const from = body.identity()
       const nonce = body.raw(NONCE_BYTES)
       if (lane === undefined || hasSecret > 1 || from === undefined) return undefined
-      return {
-        kind: 'hello',
-        lane,
-        hasSecret: hasSecret === 1,
-        from,
-        to,
-        nonce,
-      }
+      return { kind: 'hello', lane, hasSecret: hasSecret === 1, from, to, nonce }
     }
     case KINDS.welcome: {
       const hasSecret = body.u8()

@@ -33,9 +33,7 @@ interface Setting {
 
 function pair(setting: Setting = {}): { dialler: DiallerHandshake; acceptor: AcceptorHandshake } {
   const { dialler = 1, to = 2, acceptor = 2, peers = [1, 3] } = setting
-  const [mine, yours] = (setting.secrets ?? ['s', 's']).map((text) =>
-    text === undefined ? undefined : secretOf(text),
-  )
+  const [mine, yours] = (setting.secrets ?? ['s', 's']).map((text) => (text === undefined ? undefined : secretOf(text)))
   return {
     dialler: new DiallerHandshake({
       self: process(dialler, setting.diallerBoot),
@@ -123,12 +121,7 @@ test('secrets that differ are found by the dialler, who tells the acceptor', () 
 
 test('an acceptor with another id than expected is refused, though it has the secret', () => {
   const { dialler } = pair()
-  const other = new AcceptorHandshake({
-    self: process(3),
-    isPeer: () => true,
-    secret: secretOf('s'),
-    nonce: nonce(2),
-  })
+  const other = new AcceptorHandshake({ self: process(3), isPeer: () => true, secret: secretOf('s'), nonce: nonce(2) })
   // As a node that does not check would answer.
   const hello = new DiallerHandshake({
     self: process(1),
@@ -177,8 +170,7 @@ test('a changed lane or identity does not pass, though every checksum is right',
 })
 
 test('messages out of turn, foreign bytes and other versions end the handshake', () => {
-  const fault = (step: DiallerStep | AcceptorStep): string =>
-    step.kind === 'failed' ? step.fault : step.kind
+  const fault = (step: DiallerStep | AcceptorStep): string => (step.kind === 'failed' ? step.fault : step.kind)
   assert.equal(fault(pair().dialler.receive(acceptance())), 'malformed')
   assert.equal(fault(pair().acceptor.receive(acceptance())), 'malformed')
   const { dialler, acceptor } = pair()

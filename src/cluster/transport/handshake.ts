@@ -66,17 +66,11 @@ class MessageBuffer {
     this.#bytes = new Uint8Array(0)
     if (decoded.kind === 'message') return decoded.message
     const { fault, detail } = decoded
-    return fault === 'foreign'
-      ? { kind: 'failed', fault, detail, claimed: undefined }
-      : refuseHandshake(fault, detail)
+    return fault === 'foreign' ? { kind: 'failed', fault, detail, claimed: undefined } : refuseHandshake(fault, detail)
   }
 }
 
-export function refuseHandshake(
-  cause: RefusalCause,
-  reason: string,
-  claimed?: NodeId,
-): HandshakeFailure {
+export function refuseHandshake(cause: RefusalCause, reason: string, claimed?: NodeId): HandshakeFailure {
   const send = encodeMessage({ kind: 'refused', cause, reason })
   return { kind: 'failed', fault: cause, detail: reason, claimed, send }
 }
@@ -164,11 +158,7 @@ export class DiallerHandshake {
       return refuseHandshake('other-cluster', reason, to)
     }
     if (from.nodeId !== to && this.#options.lane !== 'member') {
-      return refuseHandshake(
-        'wrong-node',
-        `the address of node ${to} belongs to node ${from.nodeId}`,
-        to,
-      )
+      return refuseHandshake('wrong-node', `the address of node ${to} belongs to node ${from.nodeId}`, to)
     }
     if (welcome.hasSecret !== (secret !== undefined)) {
       return refuseHandshake('secret-one-sided', oneSided(secret !== undefined), to)
@@ -205,10 +195,7 @@ export class AcceptorHandshake {
   #asked: { readonly hello: Hello; readonly welcome: Omit<Welcome, 'proof'> } | undefined
 
   constructor(options: AcceptorOptions) {
-    assert(
-      options.nonce.byteLength === NONCE_BYTES,
-      () => `a nonce of ${options.nonce.byteLength} bytes`,
-    )
+    assert(options.nonce.byteLength === NONCE_BYTES, () => `a nonce of ${options.nonce.byteLength} bytes`)
     this.#options = options
   }
 
@@ -239,8 +226,7 @@ export class AcceptorHandshake {
     const misdirected = hello.lane === 'member' ? undefined : this.#checkIds(hello)
     if (misdirected !== undefined) return misdirected
     const hasSecret = secret !== undefined
-    if (hello.hasSecret !== hasSecret)
-      return refuseHandshake('secret-one-sided', oneSided(hasSecret), nodeId)
+    if (hello.hasSecret !== hasSecret) return refuseHandshake('secret-one-sided', oneSided(hasSecret), nodeId)
     if (this.#options.lacksEncryption === true) {
       // A proof would let any caller test guesses of the secret offline. A node that can encrypt dials again, encrypted.
       const reason =
@@ -265,11 +251,7 @@ export class AcceptorHandshake {
       return refuseHandshake('own-id', `node ${nodeId} is this node: two nodes have one id`, nodeId)
     }
     if (hello.to !== self.nodeId) {
-      return refuseHandshake(
-        'wrong-node',
-        `this is node ${self.nodeId}, not node ${hello.to}`,
-        nodeId,
-      )
+      return refuseHandshake('wrong-node', `this is node ${self.nodeId}, not node ${hello.to}`, nodeId)
     }
     if (!isPeer(nodeId)) {
       const reason = `node ${nodeId} is not in the list of peers of node ${self.nodeId}`

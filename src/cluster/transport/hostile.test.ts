@@ -23,10 +23,7 @@ class Raw {
 
   constructor(connection: Connection) {
     this.connection = connection
-    connection.start({
-      onData: (chunk) => this.received.push(...chunk),
-      onClose: () => (this.isClosed = true),
-    })
+    connection.start({ onData: (chunk) => this.received.push(...chunk), onClose: () => (this.isClosed = true) })
   }
 
   get message(): string {
@@ -251,8 +248,7 @@ class Proxy {
       const early: Uint8Array[] = []
       let far: Connection | undefined
       near.start({
-        onData: (chunk) =>
-          far === undefined ? early.push(chunk) : far.write([this.tamper(chunk)]),
+        onData: (chunk) => (far === undefined ? early.push(chunk) : far.write([this.tamper(chunk)])),
         onClose: () => far?.destroy(),
       })
       void env.network.connect({ host: hostName(1), port: RAFT_PORT }).then((connection) => {
@@ -269,11 +265,7 @@ const wrongLength = (chunk: Uint8Array): Uint8Array => chunk.with(0, 0x7f)
 
 for (const [name, change, reason] of [
   ['a flipped bit', wrongPayload, /checksum of a frame of 2 bytes does not match/],
-  [
-    'a length beyond the limit',
-    wrongLength,
-    /frame declares 2130706434 bytes, but at most 1048576/,
-  ],
+  ['a length beyond the limit', wrongLength, /frame declares 2130706434 bytes, but at most 1048576/],
 ] as const) {
   test(`${name} in a frame ends the session; the next one is sound`, async () => {
     for (const lane of ['control', 'data'] as const) {

@@ -192,13 +192,7 @@ export class IncomingLink {
     const { clients, handlers } = context
     const take = purpose === 'client' ? handlers.onClient : handlers.onMemberRequest
     if (clients.size >= CLIENTS_MAX || take === undefined) {
-      return this.#fail(
-        refuseHandshake(
-          'other',
-          'this node is not accepting clients at the moment',
-          identity.nodeId,
-        ),
-      )
+      return this.#fail(refuseHandshake('other', 'this node is not accepting clients at the moment', identity.nodeId))
     }
     this.#timeout.cancel()
     clients.add(connection)

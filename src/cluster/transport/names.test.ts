@@ -47,10 +47,7 @@ test('a name that is not known yet is waited for, and said once', async () => {
   await one.start()
   await pass(simulation, 5_000)
   assert.equal(troubleOf(one), 'the host name n2 does not resolve')
-  assert.equal(
-    lines.filter(({ text }) => text.includes('the host name of a node does not resolve')).length,
-    1,
-  )
+  assert.equal(lines.filter(({ text }) => text.includes('the host name of a node does not resolve')).length, 1)
   network.tell(hostName(2), address)
   await pass(simulation, SOON_MS)
   assert.equal(troubleOf(one), 'nothing listens on n2:9192')

@@ -14,8 +14,7 @@ import type { Lane, NodeIdentity, PeerAddress } from './transport.ts'
 const TOO_OLD =
   'if its version does not support TLS between nodes, upgrade it, or start ' +
   'this node with chronik.cluster.encryption=preferred until then'
-const HINDERED =
-  'the other node announced support for TLS, so something on the network may be interfering'
+const HINDERED = 'the other node announced support for TLS, so something on the network may be interfering'
 const CONNECT_MS_MAX = 1_000
 export const HANDSHAKE_MS_MAX = 5_000
 
@@ -23,10 +22,7 @@ export const HANDSHAKE_MS_MAX = 5_000
  * An acknowledgement that was refused is not said again while the connection stands, so the control lane refuses none because of a
  * large frame before it: there is room for two of the largest. Whoever sends such frames looks at what is pending.
  */
-export const HIGH_MARK_BYTES = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<
-  Lane,
-  number
->
+export const HIGH_MARK_BYTES = { control: 256 << 20, data: 32 << 20 } as const satisfies Record<Lane, number>
 
 /**
  * A refusal of the handshake, or what kept the connection from being made. `unencrypted` also where this side gave it up, since it

@@ -69,8 +69,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#context = context
     this.#address = address
     this.#encrypts = this.#mustEncrypt
-    const dialler = (lane: Lane): Dialler =>
-      new Dialler(context, { to: address, lane, owner: this })
+    const dialler = (lane: Lane): Dialler => new Dialler(context, { to: address, lane, owner: this })
     this.#diallers = { control: dialler('control'), data: dialler('data') }
   }
 
@@ -245,10 +244,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     }
     if (this.#closed) return { cause: 'other', reason: 'this node is closing' }
     if (lane === 'data' && this.#session?.incoming.has('control') !== true) {
-      return {
-        cause: 'control-first',
-        reason: 'a peer must open its control connection before its data connection',
-      }
+      return { cause: 'control-first', reason: 'a peer must open its control connection before its data connection' }
     }
     return undefined
   }
@@ -342,14 +338,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
 }
 
 function newSession(identity: NodeIdentity): Session {
-  return {
-    identity,
-    outgoing: new Map(),
-    incoming: new Map(),
-    upSinceMs: undefined,
-    quietTicks: 0,
-    quietDataTicks: 0,
-  }
+  return { identity, outgoing: new Map(), incoming: new Map(), upSinceMs: undefined, quietTicks: 0, quietDataTicks: 0 }
 }
 
 function isSameProcess(a: NodeIdentity, b: NodeIdentity): boolean {

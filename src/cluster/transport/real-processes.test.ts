@@ -14,12 +14,7 @@ type Policy = 'accepted' | 'required'
 
 const FRAME_BYTES_MAX = 3 << 20
 const CHILD = asNodeId(2)
-const nothing: TransportHandlers = {
-  onFrame() {},
-  onPeerUp() {},
-  onPeerDown() {},
-  onDrain() {},
-}
+const nothing: TransportHandlers = { onFrame() {}, onPeerUp() {}, onPeerDown() {}, onDrain() {} }
 
 function open(
   [nodeId, port, peerPort]: readonly [number, number, number],
@@ -125,10 +120,7 @@ class Parent {
   }
 }
 
-async function withParent(
-  encryption: Policy,
-  body: (parent: Parent) => Promise<void>,
-): Promise<void> {
+async function withParent(encryption: Policy, body: (parent: Parent) => Promise<void>): Promise<void> {
   const port = await freePorts(2)
   const parent = new Parent([port, port + 1], encryption)
   await parent.start()
@@ -177,9 +169,7 @@ function tests(encryption: Policy): void {
         await parent.spawnChild()
         const listeningMs = performance.now()
         const upMs = (await parent.event(at + 1, /up/)) - listeningMs
-        t.diagnostic(
-          `down ${downMs.toFixed(1)} ms after the kill, up ${upMs.toFixed(1)} ms after the start`,
-        )
+        t.diagnostic(`down ${downMs.toFixed(1)} ms after the kill, up ${upMs.toFixed(1)} ms after the start`)
         assert.ok(downMs < 500, `${downMs} ms`)
         assert.ok(upMs < 500, `${upMs} ms`)
       }

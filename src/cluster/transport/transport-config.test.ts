@@ -33,14 +33,7 @@ function complaint(changes: Partial<TransportOptions>): string {
 }
 
 test('loopback addresses are known by all their names', () => {
-  for (const host of [
-    '127.0.0.1',
-    '127.9.8.7',
-    'localhost',
-    '::1',
-    '::ffff:127.0.0.1',
-    'LOCALHOST',
-  ])
+  for (const host of ['127.0.0.1', '127.9.8.7', 'localhost', '::1', '::ffff:127.0.0.1', 'LOCALHOST'])
     assert.equal(isLoopback(host), true, host)
   for (const host of ['0.0.0.0', '::', '10.0.0.1', '127.example.org', 'localhost.example.org', ''])
     assert.equal(isLoopback(host), false, host)
@@ -57,9 +50,7 @@ test('without a secret every address must be a loopback address', () => {
 })
 
 test('nodes are listed once, and not as their own peers', () => {
-  const peer = (
-    nodeId: number,
-  ): { nodeId: ReturnType<typeof asNodeId>; host: string; port: number } => ({
+  const peer = (nodeId: number): { nodeId: ReturnType<typeof asNodeId>; host: string; port: number } => ({
     nodeId: asNodeId(nodeId),
     host: 'localhost',
     port: 1,

@@ -22,9 +22,7 @@ export function checkConfig(options: TransportOptions): void {
   for (const { nodeId } of peers) {
     if (seen.has(nodeId)) {
       throw new TransportConfigError(
-        nodeId === self.nodeId
-          ? `node ${nodeId} is listed as a peer of itself`
-          : `node ${nodeId} is listed twice`,
+        nodeId === self.nodeId ? `node ${nodeId} is listed as a peer of itself` : `node ${nodeId} is listed twice`,
       )
     }
     seen.add(nodeId)
@@ -35,8 +33,6 @@ export function checkConfig(options: TransportOptions): void {
   }
   const open = [listen, ...peers].find(({ host }) => !isLoopback(host))
   if (open !== undefined) {
-    throw new TransportConfigError(
-      `a cluster secret is required: ${hostPort(open)} is not a loopback address`,
-    )
+    throw new TransportConfigError(`a cluster secret is required: ${hostPort(open)} is not a loopback address`)
   }
 }

@@ -3,12 +3,7 @@
 import type { Connection } from '../../env/network.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import type { TransportEncryption } from './encryption.ts'
-import type {
-  NodeIdentity,
-  TransportCounters,
-  TransportHandlers,
-  TransportOptions,
-} from './transport.ts'
+import type { NodeIdentity, TransportCounters, TransportHandlers, TransportOptions } from './transport.ts'
 
 export interface TransportContext {
   readonly env: TransportOptions['env']

@@ -12,11 +12,7 @@ const later = (simulation: Simulation, ms: number): Promise<unknown> =>
   simulation.run({ untilMs: simulation.nowMs + ms })
 
 /** Runs until it holds, and says how many milliseconds that took. */
-async function until(
-  simulation: Simulation,
-  holds: () => boolean,
-  withinMs = 30_000,
-): Promise<number> {
+async function until(simulation: Simulation, holds: () => boolean, withinMs = 30_000): Promise<number> {
   const sinceMs = simulation.nowMs
   await simulation.run({ until: holds, untilMs: sinceMs + withinMs })
   assert.ok(holds(), `did not come within ${withinMs} ms`)
@@ -49,9 +45,7 @@ test('three nodes find each other; every frame arrives, in order, on its lane', 
     for (const other of nodes) {
       if (node === other) continue
       for (const lane of ['control', 'data'] as const) {
-        const frames = node.received.filter(
-          (f) => f.lane === lane && f.from.nodeId === other.nodeId,
-        )
+        const frames = node.received.filter((f) => f.lane === lane && f.from.nodeId === other.nodeId)
         assert.deepEqual(
           frames.map(({ bytes }) => bytes[0]),
           Array.from({ length: 200 }, (_, i) => i),
@@ -62,9 +56,7 @@ test('three nodes find each other; every frame arrives, in order, on its lane', 
       assert.equal(node.transport.pendingBytes(other.nodeId, 'data'), 0)
     }
     assert.deepEqual(node.reasons, [])
-    assert.ok(
-      node.transport.peers().every((peer) => peer.connected && peer.lastError === undefined),
-    )
+    assert.ok(node.transport.peers().every((peer) => peer.connected && peer.lastError === undefined))
   }
 })
 
@@ -302,9 +294,7 @@ for (const [name, changes, reason] of [
     await later(simulation, 50_000)
     assert.deepEqual([one.heard, two.heard], [[], []])
     assert.match(one.transport.peers()[0]?.lastError ?? '', reason)
-    const refusals = lines.filter(
-      (line) => / n1 .*could not connect to a node/.test(line) && reason.test(line),
-    )
+    const refusals = lines.filter((line) => / n1 .*could not connect to a node/.test(line) && reason.test(line))
     assert.equal(refusals.length, 1, 'once a minute')
     const told = lines.filter((line) => line.includes('was refused') && line.includes(' n2 '))
     assert.ok(told.length >= 1 && told.length <= 2, told.join('\n'))
@@ -316,8 +306,7 @@ test('a node that is away is said to be after ten seconds, once each time', asyn
   const lines: string[] = []
   const simulation = new Simulation(14, { log: (line) => lines.push(line) })
   const [one, two] = [new SimNode(simulation, 1, [1, 2]), new SimNode(simulation, 2, [1, 2])]
-  const said = (): number =>
-    lines.filter((line) => / n1 WARN.*has been unreachable/.test(line)).length
+  const said = (): number => lines.filter((line) => / n1 WARN.*has been unreachable/.test(line)).length
   await one.start()
   await later(simulation, 8_000)
   assert.equal(said(), 0)

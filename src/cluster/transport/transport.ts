@@ -9,13 +9,7 @@ import type { NodeId } from '../../base/brand.ts'
 import { assert } from '../../base/assert.ts'
 import { hostPort } from '../../base/hosts.ts'
 import type { Env, Timer } from '../../env/env.ts'
-import {
-  type Connection,
-  type NetAddress,
-  NetError,
-  type NetListener,
-  OTHER_KEY,
-} from '../../env/network.ts'
+import { type Connection, type NetAddress, NetError, type NetListener, OTHER_KEY } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { HandshakeFailure } from './handshake.ts'
 import { dialClient, dialMember } from './client-lane.ts'
@@ -256,9 +250,7 @@ export class Transport {
   connectClient(to: NodeId, timeoutMs: number): Promise<Connection> {
     const peer = this.#peers.get(to)
     if (peer === undefined) {
-      return Promise.reject(
-        new NetError('EHOSTUNREACH', `node ${to} is not a member of the cluster`),
-      )
+      return Promise.reject(new NetError('EHOSTUNREACH', `node ${to} is not a member of the cluster`))
     }
     const { encrypts } = peer
     return dialClient(this.#context, { nodeId: to, ...peer.state.address }, { timeoutMs, encrypts })

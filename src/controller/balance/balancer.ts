@@ -118,8 +118,7 @@ export class Balancer {
       this.#warnings.warn(message, { ...fields, count: unplaced.length })
     }
     const count = await this.#submit(moves, epoch)
-    if (count > 0)
-      env.log.warn('the replicas of a dead node are being replaced', { ...fields, count })
+    if (count > 0) env.log.warn('the replicas of a dead node are being replaced', { ...fields, count })
   }
 
   async #balance(epoch: number): Promise<void> {

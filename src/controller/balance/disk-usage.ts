@@ -128,10 +128,7 @@ class Exchange {
       const back = this.#returning[backAt]
       const backBytes = back?.bytes ?? 0
       if (back !== undefined && !layout.canTake(back, to, from)) continue
-      const outAt = lastUpTo(
-        this.#outgoing,
-        Math.min(backBytes + shiftBytesMax, layout.spareBytes[to]!),
-      )
+      const outAt = lastUpTo(this.#outgoing, Math.min(backBytes + shiftBytesMax, layout.spareBytes[to]!))
       const out = this.#outgoing[outAt]
       if (out === undefined || out.bytes - backBytes < this.#shiftBytesMin) continue
       if (out.bytes < backBytes * this.#thresholds.swapRatioMin) continue

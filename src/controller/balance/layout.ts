@@ -91,8 +91,7 @@ export class Layout {
   /** Whether the replica on `from` may move to `to`: it fits there, has the machine to itself, and its racks get no worse. */
   canMove(planned: PlannedPartition, from: number, to: number): boolean {
     return (
-      this.canTake(planned, from, to) &&
-      this.sharingRack(planned, from, to) <= this.sharingRack(planned, from, from)
+      this.canTake(planned, from, to) && this.sharingRack(planned, from, to) <= this.sharingRack(planned, from, from)
     )
   }
 
@@ -174,12 +173,7 @@ function domainsOf(names: readonly (string | null)[]): number[] {
   return names.map((name, node) => (name === null ? node : names.indexOf(name)))
 }
 
-function sharing(
-  domains: readonly number[],
-  { nodes }: PlannedPartition,
-  except: number,
-  node: number,
-): number {
+function sharing(domains: readonly number[], { nodes }: PlannedPartition, except: number, node: number): number {
   let count = 0
   for (const other of nodes) if (other !== except && domains[other] === domains[node]) count++
   return count

@@ -30,8 +30,7 @@ const node = (id: number, more: Partial<BalanceNode> = {}): BalanceNode => ({
   ...{ nodeId: asNodeId(id), rack: null, machine: null, spareBytes: Infinity },
   ...more,
 })
-const nodesUpTo = (count: number): BalanceNode[] =>
-  Array.from({ length: count }, (_, i) => node(i + 1))
+const nodesUpTo = (count: number): BalanceNode[] => Array.from({ length: count }, (_, i) => node(i + 1))
 
 /** Three replicas each, in turn over the first `over` nodes. */
 const striped = (topic: string, count: number, over: number, bytes = 0): BalancePartition[] =>
@@ -55,10 +54,9 @@ function clusters(options: { domains: boolean; sizes: boolean }): fc.Arbitrary<B
       replicas: fc.shuffledSubarray(ids, { minLength: 1, maxLength: Math.min(3, ids.length) }),
       bytes: fc.integer({ min: 0, max: options.sizes ? 300 : 0 }).map((root) => root ** 2 * 1e6),
     })
-    return fc.array(partition, { maxLength: 40, size: 'max' }).map((all) => ({
-      nodes,
-      partitions: all.map((one, index) => ({ ...one, partition: index })),
-    }))
+    return fc
+      .array(partition, { maxLength: 40, size: 'max' })
+      .map((all) => ({ nodes, partitions: all.map((one, index) => ({ ...one, partition: index })) }))
   })
 }
 const RUNS = { numRuns: 60 }
@@ -210,13 +208,10 @@ test('a large plan yields to the event loop', async () => {
 
 test('more replicas go to unused racks and spread evenly; fewer drop what is out of sync', () => {
   const nodes = ['a', 'a', 'b', 'b'].map((rack, i) => node(i + 1, { rack }))
-  const partitions = striped('t', 4, 4).map((one) => ({
-    ...one,
-    replicas: one.replicas.slice(0, 1),
-  }))
+  const partitions = striped('t', 4, 4).map((one) => ({ ...one, replicas: one.replicas.slice(0, 1) }))
   const targets = (input: BalanceInput, factor: number): string[] =>
-    planReplicationFactor(input, { topic: 't', factor, isInSync: (_, id) => id !== 2 }).moves.map(
-      ({ target }) => target.join(),
+    planReplicationFactor(input, { topic: 't', factor, isInSync: (_, id) => id !== 2 }).moves.map(({ target }) =>
+      target.join(),
     )
   assert.deepEqual(targets({ nodes, partitions }, 2), ['1,3', '2,4', '3,1', '4,2'])
   assert.deepEqual(targets({ nodes, partitions }, 5), [])
@@ -231,13 +226,8 @@ test("a dead node's replicas go where they fit, and never onto a machine that ha
     node(4, { machine: 'm' }),
     node(5, { spareBytes: 2 * GB }),
   ]
-  const work = planReplacements(
-    { nodes, partitions: striped('t', 3, 3, GB) },
-    new Set([asNodeId(1)]),
-  )
-  const { moves, unplaced } = await inTurns(work, {
-    soon: () => assert.fail('a small plan pauses'),
-  })
+  const work = planReplacements({ nodes, partitions: striped('t', 3, 3, GB) }, new Set([asNodeId(1)]))
+  const { moves, unplaced } = await inTurns(work, { soon: () => assert.fail('a small plan pauses') })
   assert.deepEqual(
     moves.map(({ target }) => target.join()),
     ['2,3,5', '2,3,5'],
@@ -248,9 +238,7 @@ test("a dead node's replicas go where they fit, and never onto a machine that ha
 test("an absence counts from the controller's election, its last pause, or the end of a larger outage", () => {
   // Node 6 is a shard of machine 5.
   const machines = new Map([1, 2, 3, 4, 5, 6].map((id) => [asNodeId(id), String(Math.min(id, 5))]))
-  const deadAt = (
-    seen: (second: number) => { epoch?: number; down?: number[] } | undefined,
-  ): number => {
+  const deadAt = (seen: (second: number) => { epoch?: number; down?: number[] } | undefined): number => {
     const absences = new Absences(3_000)
     for (let second = 0; ; second++) {
       const now = seen(second)

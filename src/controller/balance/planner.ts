@@ -43,11 +43,7 @@ export interface BalancePlan {
   /** In the order of the input's partitions. */
   readonly moves: readonly BalanceMove[]
   /** By node id, ascending. */
-  readonly nodes: readonly {
-    readonly nodeId: NodeId
-    readonly before: NodeLoad
-    readonly after: NodeLoad
-  }[]
+  readonly nodes: readonly { readonly nodeId: NodeId; readonly before: NodeLoad; readonly after: NodeLoad }[]
 }
 
 export function* planBalance({ nodes, partitions }: BalanceInput): Work<BalancePlan> {
@@ -80,10 +76,7 @@ export function* planBalance({ nodes, partitions }: BalanceInput): Work<BalanceP
 const OPERATIONS_PER_TURN = 20_000
 
 /** Runs the work over as many turns of the event loop as it needs. */
-export async function inTurns<Result>(
-  work: Work<Result>,
-  timers: Pick<Timers, 'soon'>,
-): Promise<Result> {
+export async function inTurns<Result>(work: Work<Result>, timers: Pick<Timers, 'soon'>): Promise<Result> {
   for (let operations = 0; ;) {
     const step = work.next()
     if (step.done === true) return step.value

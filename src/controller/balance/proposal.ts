@@ -32,16 +32,12 @@ export async function proposeBalance(
   const { nodes, partitions, silent } = await surveyOf(image, probe, timers)
   const missed = silent.find((id) => partitions.some(({ replicas }) => replicas.includes(id)))
   if (missed !== undefined) {
-    return {
-      obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.`,
-      mayPass: true,
-    }
+    return { obstacle: `Node ${missed} does not respond. Start it or remove it, then balance.`, mayPass: true }
   }
   // A moving partition has no leader while it changes its voters, and is pinned anyway.
   if (partitions.some(({ isMeasured, isMoving }) => !isMeasured && !isMoving)) {
     return {
-      obstacle:
-        'A partition has no leader. Balance when "chronik cluster status" shows none as offline.',
+      obstacle: 'A partition has no leader. Balance when "chronik cluster status" shows none as offline.',
       mayPass: true,
     }
   }

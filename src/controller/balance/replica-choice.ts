@@ -54,10 +54,7 @@ export function planReplicationFactor(
 }
 
 /** A substitute goes to the end of the replicas, so that a survivor becomes the preferred leader. Pinned partitions stay. */
-export function* planReplacements(
-  input: BalanceInput,
-  dead: ReadonlySet<NodeId>,
-): Work<RetargetPlan> {
+export function* planReplacements(input: BalanceInput, dead: ReadonlySet<NodeId>): Work<RetargetPlan> {
   const chooser = new ReplicaChooser(input.nodes)
   for (const one of input.partitions) {
     chooser.count(one)
@@ -96,10 +93,7 @@ class ReplicaChooser {
     this.#loads = new Map(
       nodes
         .toSorted((a, b) => a.nodeId - b.nodeId)
-        .map((node) => [
-          node.nodeId,
-          { node, byTopic: new Map(), replicas: 0, spareBytes: node.spareBytes },
-        ]),
+        .map((node) => [node.nodeId, { node, byTopic: new Map(), replicas: 0, spareBytes: node.spareBytes }]),
     )
   }
 
@@ -111,9 +105,7 @@ class ReplicaChooser {
   add({ topic, bytes }: BalancePartition, replicas: readonly NodeId[]): NodeId | undefined {
     const able = [...this.#loads.values()].filter(
       ({ node, spareBytes }) =>
-        bytes <= spareBytes &&
-        !replicas.includes(node.nodeId) &&
-        this.#sharing('machine', node.nodeId, replicas) === 0,
+        bytes <= spareBytes && !replicas.includes(node.nodeId) && this.#sharing('machine', node.nodeId, replicas) === 0,
     )
     const best = lowest(able, ({ node: { nodeId } }) => [
       this.#sharing('rack', nodeId, replicas),
@@ -125,11 +117,7 @@ class ReplicaChooser {
     return best.node.nodeId
   }
 
-  drop(
-    { topic }: BalancePartition,
-    replicas: readonly NodeId[],
-    isInSync: (nodeId: NodeId) => boolean,
-  ): NodeId {
+  drop({ topic }: BalancePartition, replicas: readonly NodeId[], isInSync: (nodeId: NodeId) => boolean): NodeId {
     const dropped = lowest(replicas, (nodeId) => [
       isInSync(nodeId) ? 1 : 0,
       nodeId === replicas[0] ? 1 : 0,

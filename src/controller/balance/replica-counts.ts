@@ -37,11 +37,7 @@ export function* evenOutReplicas(layout: Layout): Work<boolean> {
 }
 
 /** The node with the highest total (`sign` 1) or the lowest (-1). */
-function extreme(
-  nodes: Iterable<number>,
-  totals: readonly number[],
-  sign: 1 | -1,
-): number | undefined {
+function extreme(nodes: Iterable<number>, totals: readonly number[], sign: 1 | -1): number | undefined {
   let best: number | undefined
   for (const node of nodes) {
     if (best === undefined || sign * (totals[node]! - totals[best]!) > 0) best = node

@@ -6,11 +6,7 @@ import { asNodeId, asOffset } from '../../base/brand.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { KNOWN_LEVELS, Level } from '../../base/format-level.ts'
 import { firstRecords } from '../forming.ts'
-import {
-  decodeMetadataRecord,
-  encodeMetadataRecord,
-  type MetadataRecord,
-} from '../metadata-records.ts'
+import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from '../metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../metadata-state.ts'
 import { decideMemberChange, type JoinMember, type MemberChange } from './member-commands.ts'
@@ -35,10 +31,7 @@ class Cluster {
 
   /** The node id, or the error message. */
   change(change: MemberChange): string {
-    const { changes, response } = decideMemberChange(this.state, change, {
-      founders: this.voters,
-      broker,
-    })
+    const { changes, response } = decideMemberChange(this.state, change, { founders: this.voters, broker })
     this.apply(changes)
     return response.errorMessage ?? String(response.nodeId)
   }
@@ -91,8 +84,7 @@ test('a node leaves only if its replicas fit elsewhere, and is removed only when
 test('the first shard of a machine leaves and is removed last', () => {
   const cluster = new Cluster()
   assert.deepEqual([cluster.join('a'), cluster.join('b', { machine: '4' })], ['4', '5'])
-  const change = (kind: 'leave' | 'remove', node: number) =>
-    cluster.change({ kind, nodeId: id(node) })
+  const change = (kind: 'leave' | 'remove', node: number) => cluster.change({ kind, nodeId: id(node) })
   assert.match(change('leave', 4), /also runs node 5.*remove 4 --machine/)
   assert.deepEqual([change('leave', 5), change('leave', 4)], ['5', '4'])
   assert.match(change('remove', 4), /still has further shards/)
@@ -113,13 +105,7 @@ test('a snapshot keeps members, their marks and removed ids', () => {
 test('member records have exactly these bytes', () => {
   const node = { nodeId: id(4), directoryId: 'd' }
   const records: Record<string, MetadataRecord> = {
-    '0020000000000004026404613a31026d0100': {
-      type: 'member',
-      ...node,
-      raft: 'a:1',
-      machine: 'm',
-      leaving: true,
-    },
+    '0020000000000004026404613a31026d0100': { type: 'member', ...node, raft: 'a:1', machine: 'm', leaving: true },
     '0021000000000004026400': { type: 'memberRemoved', ...node },
   }
   for (const [hex, record] of Object.entries(records)) {

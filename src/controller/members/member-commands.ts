@@ -150,9 +150,7 @@ function identityProblem(
     return `This data directory was admitted as node ${known.nodeId}, not as node ${nodeId}. Omit --node-id.`
   }
   // An empty directory at a member's address is usually that member after a failed mount.
-  const resident = [...members.values()].find(
-    (one) => one !== known && one.raft?.toLowerCase() === raft.toLowerCase(),
-  )
+  const resident = [...members.values()].find((one) => one !== known && one.raft?.toLowerCase() === raft.toLowerCase())
   if (resident === undefined) return undefined
   return (
     `${raft} is the address of node ${resident.nodeId}, which has another data directory. Start that node with its own directory, ` +

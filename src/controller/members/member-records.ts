@@ -23,9 +23,7 @@ export const member = define({
   snapshot: {
     // Entries that follow from broker records are left out, so a snapshot below the level has no record of this kind.
     ofCluster: ({ members, brokers }) =>
-      [...members.values()].filter(
-        (one) => one.leaving || one.machine !== null || !brokers.has(String(one.nodeId)),
-      ),
+      [...members.values()].filter((one) => one.leaving || one.machine !== null || !brokers.has(String(one.nodeId))),
   },
   changes: 'brokersChanged',
 })
@@ -43,8 +41,7 @@ export const memberRemoved = define({
     draining: new Set([...state.draining].filter((other) => other !== id)),
   }),
   snapshot: {
-    ofCluster: ({ removedMembers }) =>
-      Array.from(removedMembers, ([id, directoryId]) => ({ nodeId: id, directoryId })),
+    ofCluster: ({ removedMembers }) => Array.from(removedMembers, ([id, directoryId]) => ({ nodeId: id, directoryId })),
   },
   changes: 'brokersChanged',
 })

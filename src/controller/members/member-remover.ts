@@ -41,7 +41,6 @@ export class MemberRemover {
         env.log.info('a node was removed from the cluster', { event: 'node', node: nodeId })
       }
     }
-    if (!this.#closed)
-      this.#timer = env.timers.after(CHECK_MS, () => void this.#removeEmptyMembers())
+    if (!this.#closed) this.#timer = env.timers.after(CHECK_MS, () => void this.#removeEmptyMembers())
   }
 }

@@ -27,9 +27,7 @@ export const furtherShardsOf = ({ members }: MetadataImage, nodeId: NodeId): Nod
 /** A first shard serves its machine's HTTP port, so it does not leave without the others. */
 export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): string | undefined {
   const first = nodes.at(-1)!
-  const staying = furtherShardsOf(image, first).filter(
-    (id) => !nodes.includes(id) && !isLeaving(image, id),
-  )
+  const staying = furtherShardsOf(image, first).filter((id) => !nodes.includes(id) && !isLeaving(image, id))
   if (staying.length === 0) return undefined
   return (
     `Node ${first} is the first shard of a machine that also runs node${staying.length === 1 ? '' : 's'} ${staying.join(', ')}. ` +
@@ -38,11 +36,7 @@ export function shardObstacle(image: MetadataImage, nodes: readonly NodeId[]): s
 }
 
 /** Why the nodes can't begin to leave; undefined: they can. */
-export function leaveObstacle(
-  image: MetadataImage,
-  departure: Departure,
-  broker: BrokerConfigs,
-): string | undefined {
+export function leaveObstacle(image: MetadataImage, departure: Departure, broker: BrokerConfigs): string | undefined {
   return shardObstacle(image, departure.nodes) ?? capacityObstacle(image, departure, broker)
 }
 
@@ -75,14 +69,9 @@ function capacityObstacle(
 }
 
 /** What still depends on a leaving node; undefined: nothing does. `founders` vote on the metadata until a change is recorded. */
-export function removalObstacle(
-  image: MetadataImage,
-  nodeId: NodeId,
-  founders: readonly NodeId[],
-): string | undefined {
+export function removalObstacle(image: MetadataImage, nodeId: NodeId, founders: readonly NodeId[]): string | undefined {
   const group = image.metadataGroup
-  const voters =
-    group === undefined ? founders : nodeIdsOf([...holdersOf(group), ...targetOf(group)])
+  const voters = group === undefined ? founders : nodeIdsOf([...holdersOf(group), ...targetOf(group)])
   if (voters.includes(nodeId)) return `Node ${nodeId} is still a metadata voter.`
   if (furtherShardsOf(image, nodeId).length > 0) return `Node ${nodeId} still has further shards.`
   for (const { name, partitions } of image.topics.values()) {

@@ -72,9 +72,7 @@ function cancelledTarget(
   if (reassignment === undefined) {
     return failed('NO_REASSIGNMENT_IN_PROGRESS', `Partition ${name} is not being reassigned.`)
   }
-  const gone = nodeIdsOf(reassignment.original).find((id) =>
-    nodes.every(({ nodeId }) => nodeId !== id),
-  )
+  const gone = nodeIdsOf(reassignment.original).find((id) => nodes.every(({ nodeId }) => nodeId !== id))
   if (gone === undefined) return reassignment.original
   return failed(
     'INVALID_REPLICA_ASSIGNMENT',

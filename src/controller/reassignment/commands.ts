@@ -34,10 +34,7 @@ export interface ConfigurationReport {
 
 export interface ReassignmentCommands {
   /** One result per item. Success means that the target is recorded; the replicas move afterwards. */
-  alterReassignments(
-    partitions: readonly ReassignPartition[],
-    options?: ReassignOptions,
-  ): Promise<CommandResult[]>
+  alterReassignments(partitions: readonly ReassignPartition[], options?: ReassignOptions): Promise<CommandResult[]>
   /** One result per report. A stale report, or one for a deleted topic, changes nothing and is no error. */
   reportConfigurations(reports: readonly ConfigurationReport[]): Promise<CommandResult[]>
 }

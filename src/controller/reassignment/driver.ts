@@ -8,13 +8,7 @@ import { Level } from '../../base/format-level.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
 import type { ReplicatedStateMachine } from '../../replicated/state-machine.ts'
-import {
-  levelOf,
-  logIdOf,
-  METADATA_LOG_ID,
-  type MetadataChange,
-  type MetadataImage,
-} from '../metadata-image.ts'
+import { levelOf, logIdOf, METADATA_LOG_ID, type MetadataChange, type MetadataImage } from '../metadata-image.ts'
 import type { MetadataRecord } from '../metadata-records.ts'
 import { applyRecord, type MetadataState } from '../metadata-state.ts'
 import { placementNodes } from '../placement.ts'
@@ -34,10 +28,7 @@ export interface ReassignmentDriverOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host'>
   readonly nodeId: NodeId
   readonly log: Pick<ReplicatedLog, 'role' | 'voters'>
-  readonly machine: Pick<
-    ReplicatedStateMachine<MetadataState, MetadataRecord>,
-    'state' | 'serving' | 'submit'
-  >
+  readonly machine: Pick<ReplicatedStateMachine<MetadataState, MetadataRecord>, 'state' | 'serving' | 'submit'>
   readonly configs: () => BrokerConfigs
   readonly health: Omit<NodeHealth, 'isGone'>
 }
@@ -100,9 +91,7 @@ export class ReassignmentDriver {
     if (this.#isSubmitting) return
     this.#pass ??= env.timers.after(PASS_DELAY_MS, () => {
       this.#pass = undefined
-      this.#runPass().catch((error: unknown) =>
-        env.host.fatal('reassignments could not be planned', error),
-      )
+      this.#runPass().catch((error: unknown) => env.host.fatal('reassignments could not be planned', error))
     })
   }
 
@@ -138,17 +127,11 @@ export class ReassignmentDriver {
     return votersRecords(new Map([...targets, ...steps]))
   }
 
-  #planTargets(
-    image: MetadataImage,
-    { isUp, isGone }: NodeHealth,
-    moment: Moment,
-  ): Map<LogId, GroupMembership> {
+  #planTargets(image: MetadataImage, { isUp, isGone }: NodeHealth, moment: Moment): Map<LogId, GroupMembership> {
     const { nodeId: controllerId, log, configs } = this.#options
     const nodes = placementNodes(image, isUp)
     const targets = new Map<LogId, GroupMembership>()
-    const quorum = haveMachinesChanged(image, log.voters)
-      ? metadataMembership(image, log.voters)
-      : undefined
+    const quorum = haveMachinesChanged(image, log.voters) ? metadataMembership(image, log.voters) : undefined
     if (quorum !== undefined && nodes.length > 0) {
       const chosen = chooseMetadataVoters(quorum, { nodes, isGone, controllerId })
       const voters = votersOn(image, quorum, chosen)
@@ -162,10 +145,7 @@ export class ReassignmentDriver {
     for (const { topic: name, partition, to } of moves) {
       const topic = image.topics.get(name)!
       const group = membershipOf(topic.partitions[partition]!)
-      targets.set(
-        logIdOf(topic, partition),
-        withNewTarget(group, votersOn(image, group, to), moment),
-      )
+      targets.set(logIdOf(topic, partition), withNewTarget(group, votersOn(image, group, to), moment))
     }
     if (moves.length === 0 && image.reassignments.size === 0) this.#settled = { image, up }
     this.#areTargetsDue ||= moves.length === TARGETS_PER_PASS_MAX || targets.has(METADATA_LOG_ID)

@@ -5,19 +5,8 @@ import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { internalTopicsIn } from '../internal-topics.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
-import {
-  machineCount,
-  machineNameOf,
-  machineOf,
-  type PlacementNode,
-  placementNodes,
-  rackOf,
-} from '../placement.ts'
-import {
-  fittedReplicationFactor,
-  followsClusterSize,
-  replicationFactorMin,
-} from './internal-replication.ts'
+import { machineCount, machineNameOf, machineOf, type PlacementNode, placementNodes, rackOf } from '../placement.ts'
+import { fittedReplicationFactor, followsClusterSize, replicationFactorMin } from './internal-replication.ts'
 import { holdersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
 import { hasMajority } from './steps.ts'
 
@@ -86,11 +75,7 @@ export function planEvacuation(
 }
 
 /** The partitions whose target has to change, at most `limit`. Scans all partitions only if a node is leaving or has left. */
-export function planTargets(
-  image: MetadataImage,
-  context: TargetContext,
-  limit: number,
-): PlannedMove[] {
+export function planTargets(image: MetadataImage, context: TargetContext, limit: number): PlannedMove[] {
   const planner = new TargetPlanner(image, context)
   const isShrinking = context.nodes.length < image.brokers.size || image.removedMembers.size > 0
   const moves: PlannedMove[] = []
@@ -100,8 +85,7 @@ export function planTargets(
       const from = nodeIdsOf(targetOf(membershipOf(partition)))
       const to = planner.targetFor(topic, partition)
       if (to === undefined || to.join() === from.join()) continue
-      if (moves.push({ topic: topic.name, partition: partition.index, from, to }) >= limit)
-        return moves
+      if (moves.push({ topic: topic.name, partition: partition.index, from, to }) >= limit) return moves
     }
   }
   return moves
@@ -130,10 +114,7 @@ class TargetPlanner {
   #isFirstOfMachine(nodeId: NodeId, replicas: readonly NodeId[]): boolean {
     if (this.#machines === this.#nodes.size) return true
     const machine = machineNameOf(this.#image, nodeId)
-    return (
-      replicas.find((id) => this.#isStaying(id) && machineNameOf(this.#image, id) === machine) ===
-      nodeId
-    )
+    return replicas.find((id) => this.#isStaying(id) && machineNameOf(this.#image, id) === machine) === nodeId
   }
 
   #isStaying(nodeId: NodeId): boolean {
@@ -187,10 +168,7 @@ class TargetPlanner {
 
   #best(
     chosen: readonly NodeId[],
-    {
-      target,
-      holders,
-    }: { readonly target: readonly NodeId[]; readonly holders: readonly NodeId[] },
+    { target, holders }: { readonly target: readonly NodeId[]; readonly holders: readonly NodeId[] },
   ): NodeId | undefined {
     const others = chosen.map((id) => this.#nodes.get(id)!)
     const costs = (node: PlacementNode): number[] => [

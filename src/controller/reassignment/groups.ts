@@ -46,8 +46,7 @@ export function votersOn(
 ): Voter[] {
   const holders = holdersOf(group)
   return nodeIds.map((id) => {
-    const { nodeId, directoryId } =
-      holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
+    const { nodeId, directoryId } = holders.find((voter) => voter.nodeId === id) ?? brokers.get(String(id))!
     return { nodeId, directoryId }
   })
 }

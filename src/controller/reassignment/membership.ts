@@ -1,13 +1,7 @@
 // What the metadata knows about the voters of a Raft group. The controller holds the intent (the target and the next step), the group
 // holds the truth, and its leader reports each configuration that it commits (decision 0042).
 
-import {
-  asOffset,
-  type LeaderEpoch,
-  type LogId,
-  type NodeId,
-  type Offset,
-} from '../../base/brand.ts'
+import { asOffset, type LeaderEpoch, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
 
@@ -62,8 +56,7 @@ export interface MovingPartition {
   readonly reassignment: Reassignment
 }
 
-export const isSameVoter = (a: Voter, b: Voter): boolean =>
-  a.nodeId === b.nodeId && a.directoryId === b.directoryId
+export const isSameVoter = (a: Voter, b: Voter): boolean => a.nodeId === b.nodeId && a.directoryId === b.directoryId
 
 export const hasVoter = (voters: readonly Voter[], voter: Voter): boolean =>
   voters.some((other) => isSameVoter(other, voter))
@@ -85,9 +78,7 @@ export const nodeIdsOf = (voters: readonly Voter[]): NodeId[] => voters.map(({ n
 export function membershipOf(partition: PartitionImage): GroupMembership {
   if (partition.membership !== undefined) return partition.membership
   const { replicas, directories } = partition
-  return initialMembership(
-    replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' })),
-  )
+  return initialMembership(replicas.map((nodeId, i) => ({ nodeId, directoryId: directories[i] ?? '' })))
 }
 
 export function initialMembership(voters: readonly Voter[]): GroupMembership {
@@ -102,8 +93,7 @@ export function holdersOf({ voters, reassignment }: GroupMembership): readonly V
 }
 
 /** Where the group will be once its reassignment, if any, is complete. */
-export const targetOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] =>
-  reassignment?.target ?? voters
+export const targetOf = ({ voters, reassignment }: GroupMembership): readonly Voter[] => reassignment?.target ?? voters
 
 /** The size of the target. During a reassignment `replicas` is longer. */
 export const replicationFactorOf = ({ membership, replicas }: PartitionImage): number =>

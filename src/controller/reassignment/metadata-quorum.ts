@@ -8,9 +8,7 @@ import { type GroupMembership, initialMembership, nodeIdsOf, targetOf } from './
 /** Whether nodes have joined or are leaving, or ever have. */
 export function hasMembershipChanged(image: MetadataImage, founders: readonly NodeId[]): boolean {
   if (image.metadataGroup !== undefined) return true
-  return [...image.members.values()].some(
-    ({ nodeId, leaving }) => leaving || !founders.includes(nodeId),
-  )
+  return [...image.members.values()].some(({ nodeId, leaving }) => leaving || !founders.includes(nodeId))
 }
 
 /** Likewise for whole machines. Until then the founders vote, however many they are and whatever shards they add or remove. */
@@ -22,10 +20,7 @@ export function haveMachinesChanged(image: MetadataImage, founders: readonly Nod
 }
 
 /** Undefined while the metadata does not know the directory of every founder. */
-export function metadataMembership(
-  image: MetadataImage,
-  founders: readonly NodeId[],
-): GroupMembership | undefined {
+export function metadataMembership(image: MetadataImage, founders: readonly NodeId[]): GroupMembership | undefined {
   if (image.metadataGroup !== undefined) return image.metadataGroup
   const members = founders.flatMap((nodeId) => image.members.get(nodeId) ?? [])
   if (members.length < founders.length) return undefined

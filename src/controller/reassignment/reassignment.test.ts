@@ -6,11 +6,7 @@ import { Level } from '../../base/format-level.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { backupImage } from '../backup-image.ts'
 import { METADATA_LOG_ID, OFFSETS_TOPIC } from '../metadata-image.ts'
-import {
-  decodeMetadataSnapshot,
-  encodeMetadataSnapshot,
-  recordsOfSnapshot,
-} from '../metadata-snapshot.ts'
+import { decodeMetadataSnapshot, encodeMetadataSnapshot, recordsOfSnapshot } from '../metadata-snapshot.ts'
 import { place, type PlacementNode } from '../placement.ts'
 import { NODE_GONE_MS } from './driver.ts'
 import { planEvacuation } from './evacuation.ts'
@@ -55,16 +51,10 @@ test('one replica is swapped per step, the preferred leader last, and a new cont
   await cluster.report(id)
   assert.deepEqual(cluster.stepOf(id), [3, 4, 5])
   await cluster.report(id)
-  assert.deepEqual(
-    [cluster.partition('t').replicas, cluster.image.reassignments.size],
-    [[5, 4, 3], 0],
-  )
+  assert.deepEqual([cluster.partition('t').replicas, cluster.image.reassignments.size], [[5, 4, 3], 0])
   assert.deepEqual(membershipOf(cluster.partition('t')).initial, [1, 2, 3].map(voterOn))
   await cluster.reassign('t', [3, 4, 5])
-  assert.deepEqual(
-    [cluster.partition('t').replicas, cluster.image.reassignments.size],
-    [[3, 4, 5], 0],
-  )
+  assert.deepEqual([cluster.partition('t').replicas, cluster.image.reassignments.size], [[3, 4, 5], 0])
 })
 
 test('one voter and three are one step apart', async () => {
@@ -111,9 +101,7 @@ test('a configuration that no step asked for is adopted, and a stale report is i
 })
 
 test('few partitions of a node move at a time, and those without a majority hold up nobody', async () => {
-  const cluster = await MovingCluster.open(3, {
-    'chronik.reassignment.partitions.per.node.max': '2',
-  })
+  const cluster = await MovingCluster.open(3, { 'chronik.reassignment.partitions.per.node.max': '2' })
   await cluster.finish()
   await cluster.create('t', [[2], [2], [1], [1], [1]])
   for (const index of [0, 1, 2, 3, 4]) await cluster.reassign('t', [3], index)
@@ -129,9 +117,7 @@ test('few partitions of a node move at a time, and those without a majority hold
 test('bad targets are refused, and so is any target below the feature level', async () => {
   const { cluster } = await withTopic(4, [1, 2])
   for (const nodeId of [asNodeId(3), asNodeId(4)]) {
-    await cluster.settle(
-      cluster.controller.changeMember({ kind: 'setMachine', nodeId, machine: 'm' }),
-    )
+    await cluster.settle(cluster.controller.changeMember({ kind: 'setMachine', nodeId, machine: 'm' }))
   }
   await leave(cluster, 2)
   for (const replicas of [[], [1, 1], [1, 9], [1, -1], [1, 2], [3, 4], null]) {
@@ -141,10 +127,7 @@ test('bad targets are refused, and so is any target below the feature level', as
       String(replicas),
     )
   }
-  assert.equal(
-    (await cluster.reassign('t', [1], 1)).errorCode,
-    ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-  )
+  assert.equal((await cluster.reassign('t', [1], 1)).errorCode, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
   const asked = [{ topic: 't', partition: 0, replicas: [1] }]
   const [fixed] = await cluster.settle(
     cluster.controller.alterReassignments(asked, { allowReplicationFactorChange: false }),
@@ -161,12 +144,7 @@ test('a dead node that leaves is replaced, and so is a replacement that dies', a
   const { cluster, id } = await withTopic(5, [3, 1, 2])
   cluster.down.add(3)
   const preview = () =>
-    planEvacuation(
-      cluster.image,
-      [asNodeId(3)],
-      (node) => !cluster.down.has(node),
-      cluster.controller.brokerConfigs(),
-    )
+    planEvacuation(cluster.image, [asNodeId(3)], (node) => !cluster.down.has(node), cluster.controller.brokerConfigs())
   assert.deepEqual(preview().moves, [{ topic: 't', partition: 0, from: [3, 1, 2], to: [4, 1, 2] }])
   cluster.down.add(2)
   assert.equal(preview().refusals[0]?.kind, 'no-majority')
@@ -195,14 +173,8 @@ test('the metadata quorum and the internal topics follow a cluster from 1 to 5 n
   await cluster.add(3)
   assert.deepEqual(cluster.stepOf(METADATA_LOG_ID), [1, 2, 3])
   assert.deepEqual(await sizes(), ['123', '123'])
-  assert.equal(
-    new Set([0, 1, 2].map((i) => cluster.partition(OFFSETS_TOPIC, i).replicas[0])).size,
-    3,
-  )
-  assert.equal(
-    (await cluster.reassign(OFFSETS_TOPIC, [1])).errorCode,
-    ErrorCode.INVALID_REPLICATION_FACTOR,
-  )
+  assert.equal(new Set([0, 1, 2].map((i) => cluster.partition(OFFSETS_TOPIC, i).replicas[0])).size, 3)
+  assert.equal((await cluster.reassign(OFFSETS_TOPIC, [1])).errorCode, ErrorCode.INVALID_REPLICATION_FACTOR)
   for (const id of [4, 5]) await cluster.add(id)
   assert.deepEqual(await sizes(), ['12345', '12345'])
   for (const id of [1, 2]) assert.equal((await leave(cluster, id)).errorMessage, null)
@@ -210,10 +182,12 @@ test('the metadata quorum and the internal topics follow a cluster from 1 to 5 n
 })
 
 const nodesOf = (text: string): PlacementNode[] =>
-  text.split(' ').map((node, i) => ({
-    ...{ nodeId: asNodeId(i + 1), rack: node[0]!, up: !node.endsWith('-') },
-    machine: /\d/.exec(node)?.[0] ?? null,
-  }))
+  text
+    .split(' ')
+    .map((node, i) => ({
+      ...{ nodeId: asNodeId(i + 1), rack: node[0]!, up: !node.endsWith('-') },
+      machine: /\d/.exec(node)?.[0] ?? null,
+    }))
 
 test('metadata voters spread over racks and machines, and grow only with nodes that are up', () => {
   // A node is its rack, optionally its machine, and '-' if it is down.
@@ -239,8 +213,7 @@ test('placement never puts two replicas on one machine', () => {
   const nodes = nodesOf('a1 a1 a2 a2 a3- a3-')
   const placed = place(nodes, { from: 0, count: 24, replicationFactor: 3 })
   assert.ok(placed.ok)
-  for (const ids of placed.assignments)
-    assert.equal(new Set(ids.map((id) => nodes[id - 1]!.machine)).size, 3)
+  for (const ids of placed.assignments) assert.equal(new Set(ids.map((id) => nodes[id - 1]!.machine)).size, 3)
   assert.equal(place(nodes, { from: 0, count: 1, replicationFactor: 4 }).ok, false)
 })
 
@@ -257,18 +230,14 @@ test('snapshots keep reassignments, and a backup sees only their targets', async
   )
 
   const forBackup = encodeMetadataSnapshot(backupImage(image))
-  assert.deepEqual(
-    decodeMetadataSnapshot(forBackup, image.offset).topics.get('t')!.partitions[0]!.replicas,
-    [3, 4],
-  )
+  assert.deepEqual(decodeMetadataSnapshot(forBackup, image.offset).topics.get('t')!.partitions[0]!.replicas, [3, 4])
   assert.deepEqual(
     recordsOfSnapshot(forBackup).filter(({ type }) => /Voters|member/.test(type)),
     [],
   )
 
   const fixture = new URL('../fixtures/metadata-snapshot-reassignments.bin', import.meta.url)
-  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'reassignments')
-    writeFileSync(fixture, encodeMetadataSnapshot(image))
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === 'reassignments') writeFileSync(fixture, encodeMetadataSnapshot(image))
   const stored = decodeMetadataSnapshot(readFileSync(fixture), asOffset(0))
   const { reassignment, ...recorded } = membershipOf(stored.topics.get('t')!.partitions[0]!)
   assert.deepEqual(recorded, {
@@ -278,25 +247,15 @@ test('snapshots keep reassignments, and a backup sees only their targets', async
     startOffset: 7,
   })
   const { target, original, step, superseded } = reassignment!
-  assert.deepEqual([target, original, step!.voters, superseded].map(nodeIdsOf), [
-    [3, 4],
-    [1, 2, 3],
-    [1, 2, 4],
-    [5],
-  ])
-  assert.deepEqual(
-    [stored.metadataGroup!.initial.length, stored.metadataGroup!.voters.length],
-    [1, 5],
-  )
+  assert.deepEqual([target, original, step!.voters, superseded].map(nodeIdsOf), [[3, 4], [1, 2, 3], [1, 2, 4], [5]])
+  assert.deepEqual([stored.metadataGroup!.initial.length, stored.metadataGroup!.voters.length], [1, 5])
 })
 
 test('replicas that come to share a machine after a removal are moved apart', async () => {
   const { cluster, holders } = await withTopic(5, [1, 2, 3])
   await leave(cluster, 5)
   await cluster.finish()
-  await cluster.settle(
-    cluster.controller.changeMember({ kind: 'setMachine', nodeId: asNodeId(3), machine: '2' }),
-  )
+  await cluster.settle(cluster.controller.changeMember({ kind: 'setMachine', nodeId: asNodeId(3), machine: '2' }))
   await cluster.finish()
   assert.deepEqual(holders(), [1, 2, 4])
 })

@@ -115,22 +115,16 @@ function proposedVoters(choice: StepChoice): readonly Voter[] | undefined {
   }
   const ready = adding.filter(({ nodeId }) => health.isUp(nodeId) && canChange(nodeId))
   const neighbourOf = (added: Voter): Voter | undefined =>
-    removing.find(
-      (voter) => machineNameOf(image, voter.nodeId) === machineNameOf(image, added.nodeId),
-    )
+    removing.find((voter) => machineNameOf(image, voter.nodeId) === machineNameOf(image, added.nodeId))
   const apart = ready.filter((added) => neighbourOf(added) === undefined)
   if (voters.length === 1 && target.length >= 3) {
     return apart.length < 2 ? undefined : [...voters, ...apart.slice(0, 2)]
   }
   const added = apart[0] ?? ready[0]
   if (added === undefined) return undefined
-  const rackOf = ({ nodeId }: Voter): string | null | undefined =>
-    image.brokers.get(String(nodeId))?.rack
+  const rackOf = ({ nodeId }: Voter): string | null | undefined => image.brokers.get(String(nodeId))?.rack
   // The preferred leader is first among the voters, and goes last.
   const removed =
-    neighbourOf(added) ??
-    down ??
-    removing.findLast((voter) => rackOf(voter) === rackOf(added)) ??
-    removing.at(-1)
+    neighbourOf(added) ?? down ?? removing.findLast((voter) => rackOf(voter) === rackOf(added)) ?? removing.at(-1)
   return [...voters.filter((voter) => voter !== removed), added]
 }

@@ -6,14 +6,7 @@
 import type { Voter } from '../../base/voter.ts'
 import type { MetadataImage } from '../metadata-image.ts'
 import type { ConfigurationReport } from './commands.ts'
-import {
-  areSameVoters,
-  type GroupMembership,
-  hasVoter,
-  holdersOf,
-  unionOf,
-  without,
-} from './membership.ts'
+import { areSameVoters, type GroupMembership, hasVoter, holdersOf, unionOf, without } from './membership.ts'
 
 export interface Moment {
   /** For a step that is set by this decision (`stepIdOf`). */
@@ -48,17 +41,12 @@ export function withNewTarget(
   const added = without(reassignment.step.voters, group.voters)
   const removed = without(group.voters, reassignment.step.voters)
   const isOnTheWay =
-    added.every((voter) => hasVoter(target, voter)) &&
-    removed.every((voter) => !hasVoter(target, voter))
+    added.every((voter) => hasVoter(target, voter)) && removed.every((voter) => !hasVoter(target, voter))
   return isOnTheWay ? next : withStep(next, group.voters, stepId)
 }
 
 /** Sets the step of a running reassignment. With the recorded voters, it withdraws the current step. */
-export function withStep(
-  group: GroupMembership,
-  voters: readonly Voter[],
-  stepId: number,
-): GroupMembership {
+export function withStep(group: GroupMembership, voters: readonly Voter[], stepId: number): GroupMembership {
   const reassignment = group.reassignment!
   const superseded = without(holdersOf(group), unionOf(group.voters, voters))
   const id = Math.max(stepId, (reassignment.step?.id ?? 0) + 1)
@@ -66,11 +54,7 @@ export function withStep(
 }
 
 /** Records what the leader has committed, even if no step asked for it. Returns its argument if the report says nothing new. */
-export function withReport(
-  group: GroupMembership,
-  report: ConfigurationReport,
-  stepId: number,
-): GroupMembership {
+export function withReport(group: GroupMembership, report: ConfigurationReport, stepId: number): GroupMembership {
   const { epoch, startOffset } = report
   const isKnown = areSameVoters(group.voters, report.voters)
   // An epoch has one configuration.

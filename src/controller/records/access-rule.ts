@@ -21,8 +21,6 @@ export const accessRule = define({
     assert(accessRules.has(rule) !== isThere, 'an access rule is made or removed twice')
     return { ...state, accessRules: isThere ? accessRules.with(rule) : accessRules.without(rule) }
   },
-  snapshot: {
-    ofCluster: ({ accessRules }) => Array.from(accessRules, (rule) => ({ isThere: true, ...rule })),
-  },
+  snapshot: { ofCluster: ({ accessRules }) => Array.from(accessRules, (rule) => ({ isThere: true, ...rule })) },
   changes: 'accessRulesChanged',
 })

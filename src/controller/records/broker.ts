@@ -38,8 +38,6 @@ export const broker = define({
     brokers: state.brokers.with(String(record.broker.nodeId), record.broker),
     members: withRegistered(state.members, record.broker),
   }),
-  snapshot: {
-    ofCluster: ({ brokers }) => Array.from(brokers.values(), (one) => ({ broker: one })),
-  },
+  snapshot: { ofCluster: ({ brokers }) => Array.from(brokers.values(), (one) => ({ broker: one })) },
   changes: 'brokersChanged',
 })

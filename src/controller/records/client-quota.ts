@@ -26,10 +26,7 @@ export const clientQuota = define({
   changes: 'clientQuotasChanged',
 })
 
-export const inQuotaRecord = (
-  entity: QuotaEntity,
-  values: Iterable<readonly [string, number]>,
-) => ({
+export const inQuotaRecord = (entity: QuotaEntity, values: Iterable<readonly [string, number]>) => ({
   entity: Object.entries(entity).map(([type, name]) => ({ type, name })),
   values: Array.from(values, ([name, value]) => ({ name, value })),
 })

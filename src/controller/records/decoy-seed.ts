@@ -9,8 +9,6 @@ export const decoySeed = define({
   isSecret: true,
   form: form('DecoySeedRecord', [field('seed', bytes)]),
   apply: (state, { seed }) => ({ ...state, decoySeed: seed.slice() }),
-  snapshot: {
-    ofCluster: ({ decoySeed: seed }) => (seed === undefined ? [] : [{ seed }]),
-  },
+  snapshot: { ofCluster: ({ decoySeed: seed }) => (seed === undefined ? [] : [{ seed }]) },
   changes: 'nothing',
 })

@@ -3,12 +3,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { LevelRange } from '../../base/format-level.ts'
-import {
-  decodeVersioned,
-  encodeVersioned,
-  type MessageFormat,
-  versioned,
-} from '../../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, type MessageFormat, versioned } from '../../protocol/message.ts'
 import type { Field, Out, struct, Type } from '../../protocol/schema.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from '../metadata-image.ts'
 import type { MetadataState } from '../metadata-state.ts'
@@ -62,12 +57,10 @@ export function form<const F extends readonly Field[]>(
   }: { readonly read?: readonly [min: number, max: number]; readonly written?: number } = {},
 ): Form<FieldsOf<F>> {
   // Who writes a record gives all of its fields, also those that the codec would let them leave out.
-  const message = versioned({
-    name,
-    versions: read,
-    flexibleSince: 0,
-    fields,
-  }) as unknown as MessageFormat<FieldsOf<F>, FieldsOf<F>>
+  const message = versioned({ name, versions: read, flexibleSince: 0, fields }) as unknown as MessageFormat<
+    FieldsOf<F>,
+    FieldsOf<F>
+  >
   return {
     encode: (values) => encodeVersioned(message, written, values),
     decode: (bytes) => decodeVersioned(message, bytes).value,

@@ -29,8 +29,7 @@ export const delegationToken = define({
     return { ...state, delegationTokens }
   },
   snapshot: {
-    ofCluster: ({ delegationTokens }) =>
-      Array.from(delegationTokens, ([id, { id: _id, ...token }]) => ({ id, token })),
+    ofCluster: ({ delegationTokens }) => Array.from(delegationTokens, ([id, { id: _id, ...token }]) => ({ id, token })),
   },
   changes: 'usersChanged',
 })

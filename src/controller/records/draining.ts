@@ -12,8 +12,6 @@ export const draining = define({
     else nodes.delete(record.nodeId)
     return { ...state, draining: nodes }
   },
-  snapshot: {
-    ofCluster: (state) => Array.from(state.draining, (id) => ({ nodeId: id, draining: true })),
-  },
+  snapshot: { ofCluster: (state) => Array.from(state.draining, (id) => ({ nodeId: id, draining: true })) },
   changes: 'drainingChanged',
 })

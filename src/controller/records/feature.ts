@@ -10,9 +10,7 @@ export const feature = define({
   apply: (state, { name, level }) => ({ ...state, features: state.features.with(name, level) }),
   snapshot: {
     ofCluster: ({ features }) =>
-      Array.from(features, ([name, level]) => ({ name, level })).filter(
-        ({ name }) => name !== LEVEL_FEATURE,
-      ),
+      Array.from(features, ([name, level]) => ({ name, level })).filter(({ name }) => name !== LEVEL_FEATURE),
   },
   changes: 'nothing',
 })

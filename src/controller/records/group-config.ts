@@ -6,18 +6,12 @@ import { define, form } from './definition.ts'
 
 export const groupConfig = define({
   id: 25,
-  form: form('GroupConfigRecord', [
-    field('groupId', string),
-    field('name', string),
-    field('value', nullable(string)),
-  ]),
+  form: form('GroupConfigRecord', [field('groupId', string), field('name', string), field('value', nullable(string))]),
   apply: (state, { groupId, name, value }) => {
     const before = state.groupConfigs.get(groupId) ?? new Map<string, string>()
     const configs = withConfig(before, name, value)
     const groupConfigs =
-      configs.size === 0
-        ? state.groupConfigs.without(groupId)
-        : state.groupConfigs.with(groupId, configs)
+      configs.size === 0 ? state.groupConfigs.without(groupId) : state.groupConfigs.with(groupId, configs)
     return { ...state, groupConfigs }
   },
   snapshot: {

@@ -11,15 +11,11 @@ export const level = define({
   id: 12,
   form: form('LevelRecord', [field('level', int16)]),
   problem: (record, known) =>
-    record.level > known.max
-      ? levelProblem(known, record.level, "the cluster's metadata")
-      : undefined,
+    record.level > known.max ? levelProblem(known, record.level, "the cluster's metadata") : undefined,
   apply: (state, record) => {
     assert(record.level > levelOf(state), () => `level ${record.level} after ${levelOf(state)}`)
     return { ...state, features: state.features.with(LEVEL_FEATURE, record.level) }
   },
-  snapshot: {
-    ofCluster: (state) => (levelOf(state) > Level.FIRST ? [{ level: levelOf(state) }] : []),
-  },
+  snapshot: { ofCluster: (state) => (levelOf(state) > Level.FIRST ? [{ level: levelOf(state) }] : []) },
   changes: 'nothing',
 })

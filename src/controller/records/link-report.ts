@@ -12,17 +12,13 @@ export const linkReport = define({
   apply: (state, { sourceClusterId, selection, reportedAtMs, leaseMs, problems, isRemoved }) => {
     const report = { sourceClusterId, selection, reportedAtMs, leaseMs, problems }
     const key = reportKey(report)
-    const linkReports = isRemoved
-      ? state.linkReports.without(key)
-      : state.linkReports.with(key, report)
+    const linkReports = isRemoved ? state.linkReports.without(key) : state.linkReports.with(key, report)
     assert(linkReports.size <= LINK_REPORTS_MAX, 'too many link reports')
     return { ...state, linkReports }
   },
   snapshot: {
     ofCluster: ({ linkReports }) =>
-      [...linkReports.keys()]
-        .toSorted()
-        .map((key) => ({ ...linkReports.get(key)!, isRemoved: false })),
+      [...linkReports.keys()].toSorted().map((key) => ({ ...linkReports.get(key)!, isRemoved: false })),
   },
   changes: 'nothing',
 })

@@ -2,20 +2,11 @@
 
 import { array, field, uuid } from '../../protocol/schema.ts'
 import { define, form, nodeId } from './definition.ts'
-import {
-  inRecords,
-  newPartitions,
-  PARTITIONS_PER_RECORD_MAX,
-  topicOf,
-  withTopic,
-} from './topics.ts'
+import { inRecords, newPartitions, PARTITIONS_PER_RECORD_MAX, topicOf, withTopic } from './topics.ts'
 
 export const partitions = define({
   id: 4,
-  form: form('PartitionsRecord', [
-    field('topicId', uuid),
-    field('assignments', array(array(nodeId))),
-  ]),
+  form: form('PartitionsRecord', [field('topicId', uuid), field('assignments', array(array(nodeId)))]),
   apply: (state, { topicId, assignments }) => {
     const topic = topicOf(state, topicId)
     const added = newPartitions(state, assignments, topic.partitions.length)

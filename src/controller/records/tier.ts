@@ -33,8 +33,7 @@ export const tier = define({
     const log = asLogId(`${topicId}-${partition}`)
     const { tiers, formerManifests } = state
     if (fields === null || manifest === null) {
-      const former =
-        manifest === null ? formerManifests.without(log) : formerManifests.with(log, manifest)
+      const former = manifest === null ? formerManifests.without(log) : formerManifests.with(log, manifest)
       return { ...state, tiers: tiers.without(log), formerManifests: former }
     }
     const { epoch, start, endEpoch, endOffset, segments, bytes, endedAt } = fields
@@ -47,11 +46,7 @@ export const tier = define({
       bytes,
       ...(endedAt < 0 ? {} : { endedAt: asOffset(endedAt) }),
     }
-    return {
-      ...state,
-      tiers: tiers.with(log, now),
-      formerManifests: formerManifests.without(log),
-    }
+    return { ...state, tiers: tiers.with(log, now), formerManifests: formerManifests.without(log) }
   },
   snapshot: {
     ofCluster: ({ tiers, formerManifests }) => [
@@ -67,17 +62,11 @@ export function inTierRecord(log: LogId, manifest: string | null, state: TierSta
   if (state === null) return { topicId, partition, manifest, tier: null }
   const { epoch, start, end, segments, bytes, endedAt = -1 } = state
   const position = { endEpoch: end.epoch, endOffset: end.offset }
-  return {
-    ...{ topicId, partition, manifest },
-    tier: { epoch, start, ...position, segments, bytes, endedAt },
-  }
+  return { ...{ topicId, partition, manifest }, tier: { epoch, start, ...position, segments, bytes, endedAt } }
 }
 
 /** Ids of topics may have a '-' of their own. */
-export function partitionOfLog(log: LogId): {
-  readonly topicId: string
-  readonly partition: number
-} {
+export function partitionOfLog(log: LogId): { readonly topicId: string; readonly partition: number } {
   const at = log.lastIndexOf('-')
   return { topicId: log.slice(0, at), partition: Number(log.slice(at + 1)) }
 }

@@ -7,18 +7,13 @@ import { topicOf, withTopic } from './topics.ts'
 
 export const topicConfig = define({
   id: 6,
-  form: form('TopicConfigRecord', [
-    field('topicId', uuid),
-    field('name', string),
-    field('value', nullable(string)),
-  ]),
+  form: form('TopicConfigRecord', [field('topicId', uuid), field('name', string), field('value', nullable(string))]),
   apply: (state, { topicId, name, value }) => {
     const topic = topicOf(state, topicId)
     return withTopic(state, { ...topic, configs: withConfig(topic.configs, name, value) })
   },
   snapshot: {
-    ofTopic: ({ id: topicId, configs }) =>
-      Array.from(configs, ([name, value]) => ({ topicId, name, value })),
+    ofTopic: ({ id: topicId, configs }) => Array.from(configs, ([name, value]) => ({ topicId, name, value })),
   },
   changes: ({ topicId }) => topicId,
 })

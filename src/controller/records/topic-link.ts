@@ -34,11 +34,7 @@ export const topicLink = define({
     ofTopic: ({ id: topicId }, { links }) => {
       const link = links.get(topicId)
       if (link === undefined) return []
-      return inLinkRecords([...link.partitions.values()]).map((partitions) => ({
-        ...link,
-        topicId,
-        partitions,
-      }))
+      return inLinkRecords([...link.partitions.values()]).map((partitions) => ({ ...link, topicId, partitions }))
     },
   },
   changes: 'nothing',
@@ -46,10 +42,7 @@ export const topicLink = define({
 
 /** What fencing and promotion rest on (decision 0052). */
 function assertSuccessor(before: TopicLink | undefined, after: TopicLink): void {
-  assert(
-    after.phase >= LinkPhase.linked && after.phase <= LinkPhase.promoted,
-    'a link has an unknown phase',
-  )
+  assert(after.phase >= LinkPhase.linked && after.phase <= LinkPhase.promoted, 'a link has an unknown phase')
   if (before === undefined) return
   assert(after.sourceClusterId === before.sourceClusterId, 'a link changes its source cluster')
   assert(after.sourceTopicId === before.sourceTopicId, 'a link changes its source topic')

@@ -8,9 +8,7 @@ import type { MetadataState } from '../metadata-state.ts'
 /** Of one record. The codec takes only so many array elements; a topic with more partitions takes several records. */
 export const PARTITIONS_PER_RECORD_MAX = 10_000
 
-export function inRecords<T>(
-  all: readonly T[],
-): { readonly first: number; readonly piece: readonly T[] }[] {
+export function inRecords<T>(all: readonly T[]): { readonly first: number; readonly piece: readonly T[] }[] {
   return Array.from({ length: Math.ceil(all.length / PARTITIONS_PER_RECORD_MAX) }, (_, i) => {
     const first = i * PARTITIONS_PER_RECORD_MAX
     return { first, piece: all.slice(first, first + PARTITIONS_PER_RECORD_MAX) }
@@ -24,11 +22,7 @@ export function topicOf(state: MetadataState, id: string): TopicImage {
 }
 
 export function withTopic(state: MetadataState, topic: TopicImage): MetadataState {
-  return {
-    ...state,
-    topics: state.topics.with(topic.name, topic),
-    topicsById: state.topicsById.with(topic.id, topic),
-  }
+  return { ...state, topics: state.topics.with(topic.name, topic), topicsById: state.topicsById.with(topic.id, topic) }
 }
 
 /** The directories are those that are registered at this point of the log, the same on every node. */
@@ -37,11 +31,7 @@ export function newPartitions(
   assignments: readonly (readonly NodeId[])[],
   from: number,
 ): PartitionImage[] {
-  return assignments.map((replicas, i) => ({
-    index: from + i,
-    replicas,
-    directories: directoriesOf(state, replicas),
-  }))
+  return assignments.map((replicas, i) => ({ index: from + i, replicas, directories: directoriesOf(state, replicas) }))
 }
 
 export function directoriesOf(

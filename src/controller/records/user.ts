@@ -35,9 +35,11 @@ export const user = define({
       const mechanism = scramMechanismOf(number)
       if (mechanism === undefined) throw new Error(`user ${name}: no mechanism ${number}`)
       // What was read is a view of the whole batch.
-      const [salt, storedKey, serverKey] = [keys.salt, keys.storedKey, keys.serverKey].map((view) =>
-        view.slice(),
-      ) as [Uint8Array, Uint8Array, Uint8Array]
+      const [salt, storedKey, serverKey] = [keys.salt, keys.storedKey, keys.serverKey].map((view) => view.slice()) as [
+        Uint8Array,
+        Uint8Array,
+        Uint8Array,
+      ]
       kept.set(mechanism, { iterations, salt, storedKey, serverKey })
     }
     return { ...state, users: state.users.with(name, kept) }

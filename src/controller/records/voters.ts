@@ -2,24 +2,9 @@
 
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
-import {
-  array,
-  field,
-  int32,
-  int64,
-  type Out,
-  string,
-  struct,
-  uuid,
-} from '../../protocol/schema.ts'
+import { array, field, int32, int64, type Out, string, struct, uuid } from '../../protocol/schema.ts'
 import { logIdOf, type PartitionImage } from '../metadata-image.ts'
-import {
-  type GroupMembership,
-  holdersOf,
-  nodeIdsOf,
-  targetOf,
-  unionOf,
-} from '../reassignment/membership.ts'
+import { type GroupMembership, holdersOf, nodeIdsOf, targetOf, unionOf } from '../reassignment/membership.ts'
 import { define, type Form, form, nodeId } from './definition.ts'
 import { topicOf, withTopic } from './topics.ts'
 
@@ -69,8 +54,7 @@ function fromStored(fields: Out<typeof stored>): GroupMembership {
     voters,
     epoch: epoch < 0 ? undefined : asLeaderEpoch(epoch),
     startOffset: asOffset(fields.startOffset),
-    reassignment:
-      target.length === 0 ? undefined : { target, original, step, superseded, startedMs },
+    reassignment: target.length === 0 ? undefined : { target, original, step, superseded, startedMs },
   }
 }
 
@@ -94,10 +78,7 @@ export const partitionVoters = define<PartitionVoters>({
       }),
     decode: (bytes) => {
       const { topicId, partitions } = partitionsForm.decode(bytes)
-      return {
-        topicId,
-        partitions: partitions.map((one) => ({ ...one, membership: fromStored(one.membership) })),
-      }
+      return { topicId, partitions: partitions.map((one) => ({ ...one, membership: fromStored(one.membership) })) }
     },
   },
   apply: (state, { topicId, partitions: changed }) => {
@@ -147,9 +128,6 @@ export const metadataVoters = define({
   id: 27,
   form: metadataGroupForm,
   apply: (state, { membership }) => ({ ...state, metadataGroup: membership }),
-  snapshot: {
-    ofCluster: ({ metadataGroup: membership }) =>
-      membership === undefined ? [] : [{ membership }],
-  },
+  snapshot: { ofCluster: ({ metadataGroup: membership }) => (membership === undefined ? [] : [{ membership }]) },
   changes: 'nothing',
 })

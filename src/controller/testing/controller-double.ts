@@ -68,10 +68,4 @@ export function portsOf(time: VirtualTime) {
 }
 
 const nothing = (): void => {}
-export const silent: Logger = {
-  debug: nothing,
-  info: nothing,
-  warn: nothing,
-  error: nothing,
-  child: () => silent,
-}
+export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing, child: () => silent }

@@ -114,17 +114,14 @@ function contentContract(check: Check): void {
     await file.close()
   })
 
-  check(
-    'a file keeps its id through a rename, and another file has another',
-    async ({ disk, root }) => {
-      assert.equal(await disk.fileId(`${root}/a`), undefined)
-      for (const name of ['a', 'b']) await (await disk.open(`${root}/${name}`, 'create')).close()
-      const id = await disk.fileId(`${root}/a`)
-      await disk.rename(`${root}/a`, `${root}/c`)
-      assert.equal(await disk.fileId(`${root}/c`), id)
-      assert.notEqual(await disk.fileId(`${root}/b`), id)
-    },
-  )
+  check('a file keeps its id through a rename, and another file has another', async ({ disk, root }) => {
+    assert.equal(await disk.fileId(`${root}/a`), undefined)
+    for (const name of ['a', 'b']) await (await disk.open(`${root}/${name}`, 'create')).close()
+    const id = await disk.fileId(`${root}/a`)
+    await disk.rename(`${root}/a`, `${root}/c`)
+    assert.equal(await disk.fileId(`${root}/c`), id)
+    assert.notEqual(await disk.fileId(`${root}/b`), id)
+  })
 
   check('tells when a file was last written', async ({ disk, root }) => {
     assert.equal(await disk.modifiedMs(`${root}/a`), undefined)

@@ -16,11 +16,7 @@ export interface NetworkSubject {
 export type WithNetwork = (body: (subject: NetworkSubject) => Promise<void>) => Promise<void>
 
 /** `usesRoom`: false for a network that takes no notice of where a receiver wants its bytes, as it may. */
-export function networkContract(
-  name: string,
-  withNetwork: WithNetwork,
-  { usesRoom = true } = {},
-): void {
+export function networkContract(name: string, withNetwork: WithNetwork, { usesRoom = true } = {}): void {
   const check = (what: string, body: (subject: NetworkSubject) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withNetwork(body))
   }
@@ -153,10 +149,7 @@ function listenContract(check: Check): void {
     await pair.listener.close()
     pair.near.connection.write([pattern(10)])
     await pair.far.until(() => pair.far.received === 10)
-    assert.equal(
-      await failure(subject.client.network.connect(pair.listener.address)),
-      'ECONNREFUSED',
-    )
+    assert.equal(await failure(subject.client.network.connect(pair.listener.address)), 'ECONNREFUSED')
     await endPair(pair)
   })
 

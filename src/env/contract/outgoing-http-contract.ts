@@ -3,12 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NetError } from '../network.ts'
-import type {
-  OutgoingAnswer,
-  OutgoingBody,
-  OutgoingHttp,
-  OutgoingRequest,
-} from '../outgoing-http.ts'
+import type { OutgoingAnswer, OutgoingBody, OutgoingHttp, OutgoingRequest } from '../outgoing-http.ts'
 
 export interface OutgoingHttpSubject {
   readonly http: OutgoingHttp
@@ -55,27 +50,16 @@ export function outgoingHttpContract(
     withHttp(async ({ http, url, nowhere }) => {
       const bounds = { timeoutMs: 5_000, bytesMax: 1_000 }
       const ask = async (path: string, more: Partial<OutgoingRequest> = {}) => {
-        const { status, headers, body } = await http.send({
-          url: `${url}${path}`,
-          ...bounds,
-          ...more,
-        })
+        const { status, headers, body } = await http.send({ url: `${url}${path}`, ...bounds, ...more })
         return { status, headers, text: new TextDecoder().decode(body) }
       }
       const told = await ask('/echo?a=b', { method: 'POST', body: 'täglich' })
-      assert.deepEqual(
-        [told.status, told.text, told.headers['x-kind']],
-        [200, 'told täglich', 'echo'],
-      )
+      assert.deepEqual([told.status, told.text, told.headers['x-kind']], [200, 'told täglich', 'echo'])
       const moved = await ask('/moved')
-      assert.deepEqual(
-        [moved.status, moved.text, moved.headers['location']],
-        [302, 'elsewhere', '/echo?a=b'],
-      )
+      assert.deepEqual([moved.status, moved.text, moved.headers['location']], [302, 'elsewhere', '/echo?a=b'])
       assert.equal((await ask('/none')).status, 404)
       assert.equal((await ask('/long', { bytesMax: 1_001 })).text.length, 1_001)
-      const fails = (code: string) => (error: unknown) =>
-        error instanceof NetError && error.code === code
+      const fails = (code: string) => (error: unknown) => error instanceof NetError && error.code === code
       await assert.rejects(ask('/long'), fails('EMSGSIZE'))
       await assert.rejects(ask('/silent', { timeoutMs: 50 }), fails('ETIMEDOUT'))
       await assert.rejects(http.send({ url: nowhere, ...bounds }), fails('ECONNREFUSED'))
@@ -113,12 +97,7 @@ export function outgoingHttpContract(
         [299_990, 400_000],
         [300_000, 300_001],
       ] as const) {
-        const part = await send({
-          method: 'PUT',
-          body,
-          rangeOfWhole: { from, to },
-          bytesMax: to - from,
-        })
+        const part = await send({ method: 'PUT', body, rangeOfWhole: { from, to }, bytesMax: to - from })
         assert.equal(Buffer.compare(part.body, bytes.subarray(from, to)), 0)
       }
       const empty = { bytes: 0, async *pieces() {} }

@@ -2,13 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  type Connection,
-  type ConnectOptions,
-  NetError,
-  NO_ENCRYPTION,
-  OTHER_KEY,
-} from '../network.ts'
+import { type Connection, type ConnectOptions, NetError, NO_ENCRYPTION, OTHER_KEY } from '../network.ts'
 import { SHARED_KEY_BYTES } from '../tls.ts'
 import type { WithNetwork } from './network-contract.ts'
 
@@ -70,10 +64,7 @@ export function sharedKeyContract(name: string, withNetwork: WithNetwork): void 
         void heardOf(connection, () => connection.destroy())
       })
       const connecting = client.network.connect(listener.address, { sharedKey: KEY })
-      await assert.rejects(
-        connecting,
-        (error) => error instanceof NetError && error.code === NO_ENCRYPTION,
-      )
+      await assert.rejects(connecting, (error) => error instanceof NetError && error.code === NO_ENCRYPTION)
       await listener.close()
     }))
 }

@@ -58,11 +58,7 @@ async function shouting({ server, host }: NetworkSubject, tls: ListenTls) {
 const hello = new TextEncoder().encode('hello')
 const nameOf = ({ certificates }: TlsIdentity): Uint8Array => certificatesIn(certificates)[0]!
 
-export function tlsContract(
-  name: string,
-  withNetwork: WithNetwork,
-  certificates: TlsSubject,
-): void {
+export function tlsContract(name: string, withNetwork: WithNetwork, certificates: TlsSubject): void {
   const { authority, server, renewed, client, stranger } = certificates
   const check = (what: string, body: (subject: NetworkSubject) => Promise<void>): void => {
     test(`${name}: ${what}`, () => withNetwork(body))
@@ -108,19 +104,15 @@ export function tlsContract(
     for (const identity of [undefined, stranger]) {
       const shown = identity === undefined ? {} : { identity }
       // The client may think that it is through until it hears otherwise.
-      const heard = await say(subject, listener.address, {
-        authorities: authority,
-        ...shown,
-      }).catch((error: unknown) => assert.ok(error instanceof NetError))
+      const heard = await say(subject, listener.address, { authorities: authority, ...shown }).catch((error: unknown) =>
+        assert.ok(error instanceof NetError),
+      )
       assert.equal(heard?.text ?? '', '')
     }
     // One that speaks in the clear.
     assert.equal((await say(subject, listener.address))?.text, '')
     assert.deepEqual([accepted.length, refused.length], [0, 3])
-    const through = await say(subject, listener.address, {
-      authorities: authority,
-      identity: client,
-    })
+    const through = await say(subject, listener.address, { authorities: authority, identity: client })
     assert.equal(through?.text, 'HELLO')
     await listener.close()
   })

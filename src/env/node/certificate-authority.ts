@@ -91,9 +91,7 @@ export class CertificateAuthority implements Issued {
       const name = /^CN=([^\n]+)$/.exec(known.subject)?.[1]
       const own = createPrivateKey(key)
       const isOurs = own.asymmetricKeyType === 'ec' && known.ca && known.checkPrivateKey(own)
-      return name !== undefined && isOurs
-        ? new CertificateAuthority(name, own, certificate)
-        : undefined
+      return name !== undefined && isOurs ? new CertificateAuthority(name, own, certificate) : undefined
     } catch {
       // Node's errors say only that a text is no certificate or key.
       return undefined
@@ -143,12 +141,7 @@ interface Party {
   readonly key: KeyObject
 }
 
-function certified(
-  owner: Party,
-  days: number,
-  signer: Party,
-  extensions: readonly Uint8Array[],
-): string {
+function certified(owner: Party, days: number, signer: Party, extensions: readonly Uint8Array[]): string {
   const nowMs = Date.now()
   const content = der(SEQUENCE, [
     der(VERSION, [der(INTEGER, [Buffer.of(2)])]),
@@ -162,10 +155,7 @@ function certified(
     der(EXTENSIONS, [
       der(SEQUENCE, [
         extension(SUBJECT_KEY_ID, der(OCTET_STRING, [keyId(owner.key)])),
-        extension(
-          AUTHORITY_KEY_ID,
-          der(SEQUENCE, [der(KEY_ID, [keyId(createPublicKey(pemOfKey(signer.key)))])]),
-        ),
+        extension(AUTHORITY_KEY_ID, der(SEQUENCE, [der(KEY_ID, [keyId(createPublicKey(pemOfKey(signer.key)))])])),
         ...extensions,
       ]),
     ]),
@@ -201,9 +191,7 @@ function nameOf(commonName: string): Buffer {
 /** YYMMDDHHMMSSZ, and from 2050 on with the whole year. */
 function timeOf(ms: number): Buffer {
   const digits = new Date(ms).toISOString().replaceAll(/[-:T]|\.\d+/g, '')
-  return digits < '2050'
-    ? der(UTC_TIME, [Buffer.from(digits.slice(2))])
-    : der(LONG_TIME, [Buffer.from(digits)])
+  return digits < '2050' ? der(UTC_TIME, [Buffer.from(digits.slice(2))]) : der(LONG_TIME, [Buffer.from(digits)])
 }
 
 /** Any digest of the key will do. */

@@ -36,10 +36,7 @@ export interface Child {
 const LINE_LENGTH_MAX = 16 * 1024
 
 export function startChild(spec: ChildSpec): Child {
-  const child = spawn(spec.program, spec.args, {
-    stdio: ['pipe', 'pipe', 'pipe'],
-    env: { ...spec.environment },
-  })
+  const child = spawn(spec.program, spec.args, { stdio: ['pipe', 'pipe', 'pipe'], env: { ...spec.environment } })
   // A write error of the pipe says that the child is gone, which `exit` says too.
   child.stdin.on('error', () => undefined)
   const flushOut = readLines(child.stdout, (line) => spec.onLine(line, 'out'))

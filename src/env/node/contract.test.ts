@@ -19,6 +19,4 @@ diskContract('node disk', async (body) => {
 
 clockContract('node clock', (body) => body(nodeEnv()))
 
-networkContract('node network', (body) =>
-  body({ server: nodeEnv(), client: nodeEnv(), host: '127.0.0.1' }),
-)
+networkContract('node network', (body) => body({ server: nodeEnv(), client: nodeEnv(), host: '127.0.0.1' }))

@@ -1,16 +1,7 @@
 // Files with a purpose: logs of bounded size, notes for one user, secrets.
 
 import assert from 'node:assert/strict'
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -22,8 +13,7 @@ import { readSecretFile } from './secret-file.ts'
 const folder = mkdtempSync(join(tmpdir(), 'chronik-files-'))
 after(() => rmSync(folder, { recursive: true }))
 
-const fails = (code: DiskErrorCode) => (error: unknown) =>
-  error instanceof DiskError && error.code === code
+const fails = (code: DiskErrorCode) => (error: unknown) => error instanceof DiskError && error.code === code
 
 test('a log is never more than two files of the given size', () => {
   const path = join(folder, 'log')

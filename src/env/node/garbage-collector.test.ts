@@ -10,8 +10,7 @@ async function collections(): Promise<number> {
   const observer = new PerformanceObserver((list) => {
     for (const entry of list.getEntries()) {
       // Node's types leave out what entries of this kind have.
-      const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } })
-        .detail
+      const { kind } = (entry as PerformanceEntry & { readonly detail: { readonly kind: number } }).detail
       if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) count++
     }
   })
@@ -35,9 +34,7 @@ if (process.argv[2] === 'count') {
 
 test('buffers that come and go begin fewer collections of the whole heap', () => {
   // In a process with V8's defaults, which the tuning then does not outlive.
-  const counts = execFileSync(process.execPath, [import.meta.filename, 'count'], {
-    encoding: 'utf8',
-  })
+  const counts = execFileSync(process.execPath, [import.meta.filename, 'count'], { encoding: 'utf8' })
   const [before, after] = JSON.parse(counts) as [number, number]
   assert.ok(after * 2 < before, `${after} of ${before}`)
 })

@@ -13,8 +13,7 @@ test('a connection keeps the process from its end only once it got through', asy
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
   t.after(() => server.close())
-  const count = (): number =>
-    process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length
+  const count = (): number => process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length
   const before = count()
   const client = connect((server.address() as AddressInfo).port, '127.0.0.1').unref()
   const connected = once(client, 'connect')

@@ -31,10 +31,8 @@ export function boundHandshakes(server: Server, max: number): (socket: Socket) =
 }
 
 /** Names a connection, also once it is encrypted: then it is another socket with the same other side. */
-export const otherSideOf = ({
-  remoteAddress,
-  remotePort,
-}: Pick<Socket, 'remoteAddress' | 'remotePort'>): string => `${remoteAddress} ${remotePort}`
+export const otherSideOf = ({ remoteAddress, remotePort }: Pick<Socket, 'remoteAddress' | 'remotePort'>): string =>
+  `${remoteAddress} ${remotePort}`
 
 /**
  * The address of a TLS client, also after it has reset the connection, when the kernel no longer reports it. The TCP socket underneath has

@@ -1,12 +1,7 @@
 // Reads the bodies of one port's requests. They are read before their callers are authenticated, so their memory is bounded.
 
 import type { IncomingMessage } from 'node:http'
-import {
-  HTTP_BODY_BYTES_MAX,
-  HTTP_LARGE_BODIES_BYTES_MAX,
-  type HttpResponse,
-  type LargeBodies,
-} from '../http.ts'
+import { HTTP_BODY_BYTES_MAX, HTTP_LARGE_BODIES_BYTES_MAX, type HttpResponse, type LargeBodies } from '../http.ts'
 
 const SMALL: Omit<LargeBodies, 'applies'> = {
   bytesMax: HTTP_BODY_BYTES_MAX,

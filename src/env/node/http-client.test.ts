@@ -34,8 +34,7 @@ test('what is sent is what the other side sees', async (context) => {
   await callHttp(listener.address, { ...call, method: 'GET' })
   assert.equal(seen[1]?.body, '')
   await listener.close()
-  const code = (wanted: string) => (error: unknown) =>
-    error instanceof NetError && error.code === wanted
+  const code = (wanted: string) => (error: unknown) => error instanceof NetError && error.code === wanted
   await assert.rejects(callHttp(listener.address, call), code('ECONNREFUSED'))
 })
 
@@ -48,8 +47,7 @@ test('a silent server is given up, a broken answer is an error', async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   const bound = server.address()
   const port = bound !== null && typeof bound === 'object' ? bound.port : 0
-  const get = () =>
-    callHttp({ host: '127.0.0.1', port }, { method: 'GET', path: '/', timeoutMs: 100 })
+  const get = () => callHttp({ host: '127.0.0.1', port }, { method: 'GET', path: '/', timeoutMs: 100 })
   await assert.rejects(get(), (error) => error instanceof NetError && error.code === 'ETIMEDOUT')
   answer = 'SMTP ready\r\n'
   await assert.rejects(get(), NetError)

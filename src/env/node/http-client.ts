@@ -37,9 +37,7 @@ export async function callHttp(address: NetAddress, call: HttpCall): Promise<Htt
     headers: {
       ...call.headers,
       host: hostPort(address),
-      ...(body === undefined
-        ? {}
-        : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
+      ...(body === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
     },
     body,
     timeoutMs: call.timeoutMs,

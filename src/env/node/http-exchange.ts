@@ -70,9 +70,7 @@ export function exchange(options: Exchange): Promise<OutgoingAnswer> {
         position += chunk.length
         bytes += kept.length
         if (bytes > bytesMax) {
-          return fail(
-            new NetError('EMSGSIZE', `the response exceeds the limit of ${bytesMax} bytes`),
-          )
+          return fail(new NetError('EMSGSIZE', `the response exceeds the limit of ${bytesMax} bytes`))
         }
         if (kept.length > 0) chunks.push(kept)
         if (position > to) finish()
@@ -141,11 +139,7 @@ function begin(exchange: Exchange): ClientRequest {
   }
 }
 
-async function sendPieces(
-  sent: ClientRequest,
-  body: OutgoingBody,
-  patience: Patience,
-): Promise<void> {
+async function sendPieces(sent: ClientRequest, body: OutgoingBody, patience: Patience): Promise<void> {
   let isOver = false
   sent.once('response', () => (isOver = true))
   sent.once('close', () => (isOver = true))
@@ -175,7 +169,5 @@ function firstOf(sent: ClientRequest, events: readonly string[], withinMs?: numb
 }
 
 function headersOf({ headers }: IncomingMessage): OutgoingAnswer['headers'] {
-  return Object.fromEntries(
-    Object.entries(headers).map(([name, value]) => [name, [value].flat().join(', ')]),
-  )
+  return Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, [value].flat().join(', ')]))
 }

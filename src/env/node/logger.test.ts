@@ -53,9 +53,7 @@ test('fatal writes one line and exits with 70 at once', () => {
     import { nodeEnv } from ${JSON.stringify(new URL('./node-env.ts', import.meta.url).href)}
     setImmediate(() => console.log('went on'))
     nodeEnv().host.fatal('sync failed', new Error('EIO'))`
-  const child = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
-    encoding: 'utf8',
-  })
+  const child = spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' })
   assert.equal(child.status, 70)
   assert.equal(child.stdout, '')
   assert.match(child.stderr, /^\S+ ERROR fatal: sync failed cause="Error: EIO[^\n]*\n$/)

@@ -13,13 +13,7 @@ export interface LogOptions {
   readonly now?: () => Date
 }
 
-const RANKS: Readonly<Record<LogLevel | 'silent', number>> = {
-  debug: 0,
-  info: 1,
-  warn: 2,
-  error: 3,
-  silent: 4,
-}
+const RANKS: Readonly<Record<LogLevel | 'silent', number>> = { debug: 0, info: 1, warn: 2, error: 3, silent: 4 }
 
 export function createLogger(options: LogOptions = {}): Logger {
   return new LineLogger(

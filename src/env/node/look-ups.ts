@@ -10,10 +10,7 @@ const RESOLVER_FILE = '/etc/resolv.conf'
 const SAYS_HOW_OFTEN = /^options\b.*\b(timeout|attempts):/m
 
 /** To be called before the first look-up. What somebody has set counts more. */
-export function prepareLookUps(
-  environment: NodeJS.ProcessEnv = process.env,
-  resolverFile = RESOLVER_FILE,
-): void {
+export function prepareLookUps(environment: NodeJS.ProcessEnv = process.env, resolverFile = RESOLVER_FILE): void {
   if (environment['RES_OPTIONS'] === undefined && !saysHowOften(resolverFile)) {
     environment['RES_OPTIONS'] = ASKS
   }

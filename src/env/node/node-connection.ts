@@ -32,10 +32,7 @@ export class NodeConnection implements Connection {
   #closed = false
   #error: NetError | undefined
 
-  constructor(
-    socket: Socket,
-    proven: Partial<Pick<Connection, 'peerCertificate' | 'hasSharedKey'>> = {},
-  ) {
+  constructor(socket: Socket, proven: Partial<Pick<Connection, 'peerCertificate' | 'hasSharedKey'>> = {}) {
     this.#socket = socket
     this.peerCertificate = proven.peerCertificate
     this.hasSharedKey = proven.hasSharedKey === true

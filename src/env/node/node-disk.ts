@@ -31,11 +31,7 @@ const WRITE_THROUGH = process.platform === 'linux' ? O_DSYNC : 0
 export class NodeDisk implements Disk {
   readonly #pool = new DiskPool()
 
-  async open(
-    path: string,
-    mode: OpenMode,
-    options: { readonly lane?: DiskLane } = {},
-  ): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
     const lane = options.lane ?? 'background'
     const through = lane === 'commit' && mode !== 'read' ? WRITE_THROUGH : 0
     const fd = await this.#pool.run<number>(lane, 'open', path, (done) =>
@@ -45,17 +41,13 @@ export class NodeDisk implements Disk {
   }
 
   async list(path: string): Promise<DirectoryEntry[]> {
-    const found = await this.#run<fs.Dirent[]>('list', path, (done) =>
-      fs.readdir(path, { withFileTypes: true }, done),
-    )
+    const found = await this.#run<fs.Dirent[]>('list', path, (done) => fs.readdir(path, { withFileTypes: true }, done))
     return found
       .map((entry): DirectoryEntry => ({ name: entry.name, kind: kindOf(entry) }))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
-  async stat(
-    path: string,
-  ): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined> {
+  async stat(path: string): Promise<{ readonly kind: EntryKind; readonly bytes: number } | undefined> {
     const stats = await this.#stats(path)
     return stats && { kind: kindOf(stats), bytes: stats.size }
   }
@@ -78,10 +70,7 @@ export class NodeDisk implements Disk {
   }
 
   /** Not Node's own `recursive`: that never ends where a parent exists and still refuses (/proc). */
-  async makeDirectory(
-    path: string,
-    { isPrivate = false }: { readonly isPrivate?: boolean } = {},
-  ): Promise<void> {
+  async makeDirectory(path: string, { isPrivate = false }: { readonly isPrivate?: boolean } = {}): Promise<void> {
     const mode = isPrivate ? 0o700 : 0o777
     if (await this.#madeDirectory(path, mode)) return
     await this.makeDirectory(dirname(path))
@@ -92,9 +81,7 @@ export class NodeDisk implements Disk {
   /** False when the parent is missing. */
   async #madeDirectory(path: string, mode: number): Promise<boolean> {
     try {
-      await this.#run<void>('makeDirectory', path, (done) =>
-        fs.mkdir(path, mode, (error) => done(error, undefined)),
-      )
+      await this.#run<void>('makeDirectory', path, (done) => fs.mkdir(path, mode, (error) => done(error, undefined)))
       return true
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
@@ -105,35 +92,23 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#run<void>('rename', from, (done) =>
-      fs.rename(from, to, (error) => done(error, undefined)),
-    )
+    return this.#run<void>('rename', from, (done) => fs.rename(from, to, (error) => done(error, undefined)))
   }
 
   unlink(path: string): Promise<void> {
-    return this.#run<void>('unlink', path, (done) =>
-      fs.unlink(path, (error) => done(error, undefined)),
-    )
+    return this.#run<void>('unlink', path, (done) => fs.unlink(path, (error) => done(error, undefined)))
   }
 
   removeDirectory(path: string): Promise<void> {
-    return this.#run<void>('removeDirectory', path, (done) =>
-      fs.rmdir(path, (error) => done(error, undefined)),
-    )
+    return this.#run<void>('removeDirectory', path, (done) => fs.rmdir(path, (error) => done(error, undefined)))
   }
 
   async syncDirectory(path: string): Promise<void> {
-    const fd = await this.#run<number>('syncDirectory', path, (done) =>
-      fs.open(path, O_RDONLY | O_DIRECTORY, done),
-    )
+    const fd = await this.#run<number>('syncDirectory', path, (done) => fs.open(path, O_RDONLY | O_DIRECTORY, done))
     try {
-      await this.#run<void>('syncDirectory', path, (done) =>
-        fs.fsync(fd, (error) => done(error, undefined)),
-      )
+      await this.#run<void>('syncDirectory', path, (done) => fs.fsync(fd, (error) => done(error, undefined)))
     } finally {
-      await this.#run<void>('syncDirectory', path, (done) =>
-        fs.close(fd, (error) => done(error ?? null, undefined)),
-      )
+      await this.#run<void>('syncDirectory', path, (done) => fs.close(fd, (error) => done(error ?? null, undefined)))
     }
   }
 

@@ -87,16 +87,12 @@ export class NodeFile implements DiskFile {
   }
 
   #syncData(): Promise<void> {
-    return this.#pool.run<void>(this.#lane, 'sync', this.#path, (done) =>
-      fs.fdatasync(this.#fd, toVoid(done)),
-    )
+    return this.#pool.run<void>(this.#lane, 'sync', this.#path, (done) => fs.fdatasync(this.#fd, toVoid(done)))
   }
 
   truncate(bytes: number): Promise<void> {
     return this.#during('truncate', () =>
-      this.#pool.run<void>(this.#lane, 'truncate', this.#path, (done) =>
-        fs.ftruncate(this.#fd, bytes, toVoid(done)),
-      ),
+      this.#pool.run<void>(this.#lane, 'truncate', this.#path, (done) => fs.ftruncate(this.#fd, bytes, toVoid(done))),
     )
   }
 
@@ -112,9 +108,7 @@ export class NodeFile implements DiskFile {
     if (this.#closing) throw this.#closedError('close')
     this.#closing = true
     if (this.#running > 0) await new Promise<void>((resolve) => (this.#whenIdle = resolve))
-    await this.#pool.run<void>(this.#lane, 'close', this.#path, (done) =>
-      fs.close(this.#fd, toVoid(done)),
-    )
+    await this.#pool.run<void>(this.#lane, 'close', this.#path, (done) => fs.close(this.#fd, toVoid(done)))
   }
 
   async #during<T>(operation: string, body: () => Promise<T>): Promise<T> {

@@ -12,19 +12,15 @@ function block(ms: number): void {
   while (performance.now() < endMs);
 }
 
-test(
-  'an open file is one descriptor more',
-  { skip: process.platform !== 'linux' && 'Linux tells' },
-  async () => {
-    const before = await host.descriptors()
-    const file = await open(import.meta.filename)
-    const after = await host.descriptors()
-    await file.close()
-    assert.ok(before !== undefined && after !== undefined)
-    assert.ok(after.open > before.open)
-    assert.ok(after.max > after.open)
-  },
-)
+test('an open file is one descriptor more', { skip: process.platform !== 'linux' && 'Linux tells' }, async () => {
+  const before = await host.descriptors()
+  const file = await open(import.meta.filename)
+  const after = await host.descriptors()
+  await file.close()
+  assert.ok(before !== undefined && after !== undefined)
+  assert.ok(after.open > before.open)
+  assert.ok(after.max > after.open)
+})
 
 test('work costs processor time', () => {
   const before = host.cpuSeconds()

@@ -44,9 +44,7 @@ export class NodeHttp implements Http {
     const bodies = new RequestBodies(largeBodies)
     const server = createServer(LIMITS, (request, response) => {
       const crowded = crowd.has(otherSideOf(request.socket))
-      void serve(request, response, { answer, crowded, bodies }).finally(() =>
-        bodies.release(request),
-      )
+      void serve(request, response, { answer, crowded, bodies }).finally(() => bodies.release(request))
     })
     server.setTimeout(STILL_MS_MAX)
     const crowd = boundConnections(server)
@@ -112,9 +110,7 @@ async function serve(
   if (body === 'gone') return
   if ('status' in body) return await send(response, method, body)
   const remoteHost = plainHost(request.socket.remoteAddress)
-  const headers = Object.fromEntries(
-    Object.entries(request.headers).map(([name, value]) => [name, String(value)]),
-  )
+  const headers = Object.fromEntries(Object.entries(request.headers).map(([name, value]) => [name, String(value)]))
   const asked = { method, path, query: query.join('?'), headers, body: body.text, remoteHost }
   await send(response, method, await answer({ ...asked, ...overTls(request), crowded }))
 }

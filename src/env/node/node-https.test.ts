@@ -44,8 +44,7 @@ function ask(tls?: ConnectTls, body?: unknown): Promise<HttpAnswer> {
 const said = async (...asked: Parameters<typeof ask>): Promise<Record<string, unknown>> =>
   JSON.parse((await ask(...asked)).body) as Record<string, unknown>
 
-const der = ({ certificates }: TlsIdentity): string =>
-  Buffer.from(certificatesIn(certificates)[0]!).toString('hex')
+const der = ({ certificates }: TlsIdentity): string => Buffer.from(certificatesIn(certificates)[0]!).toString('hex')
 
 test('the port answers whoever encrypts, and whoever does not', async () => {
   await serve()
@@ -80,15 +79,9 @@ test('a connection takes one request after the other', async () => {
 })
 
 test('an answer may take longer than a caller may take to begin', async (t) => {
-  const server = http.createServer(
-    (_, response) => void setTimeout(() => response.end('late'), 1_300),
-  )
+  const server = http.createServer((_, response) => void setTimeout(() => response.end('late'), 1_300))
   const address = { host: '127.0.0.1', port: 0 }
-  const both = speakBoth(server, address, {
-    tls: known,
-    onHttp: () => undefined,
-    silentMsMax: 1_000,
-  })
+  const both = speakBoth(server, address, { tls: known, onHttp: () => undefined, silentMsMax: 1_000 })
   t.after(() => {
     server.close()
     both.endAll()

@@ -1,14 +1,7 @@
 // The network port over node:net; what it takes to encrypt is loaded with the first use.
 
 import * as net from 'node:net'
-import type {
-  Connection,
-  ConnectOptions,
-  ListenOptions,
-  NetAddress,
-  NetListener,
-  Network,
-} from '../network.ts'
+import type { Connection, ConnectOptions, ListenOptions, NetAddress, NetListener, Network } from '../network.ts'
 import { HostNames } from './host-names.ts'
 import { NodeConnection } from './node-connection.ts'
 import { connected, listening, SOCKET_OPTIONS } from './node-sockets.ts'

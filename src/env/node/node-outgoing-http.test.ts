@@ -14,8 +14,7 @@ const answering: RequestListener = (request, response) => {
   request.on('data', (chunk: Uint8Array) => chunks.push(chunk))
   request.on('end', () => {
     const answer = answerOf(request.url ?? '', Buffer.concat(chunks), request.method)
-    if (answer !== undefined)
-      response.writeHead(answer.status, { ...answer.headers }).end(answer.body)
+    if (answer !== undefined) response.writeHead(answer.status, { ...answer.headers }).end(answer.body)
   })
 }
 

@@ -112,9 +112,7 @@ test('a handshake that comes byte by byte gets through, and noise does not', asy
   t.after(() => relay.close())
   const { port } = relay.address() as net.AddressInfo
   const connection = await nodeEnv().network.connect({ host, port }, { sharedKey: key })
-  const ended = new Promise<void>((resolve) =>
-    connection.start({ onData: () => {}, onClose: () => resolve() }),
-  )
+  const ended = new Promise<void>((resolve) => connection.start({ onData: () => {}, onClose: () => resolve() }))
   connection.write([Buffer.from('x')])
   await ended
   assert.equal(accepted.length, 1)
@@ -146,9 +144,7 @@ test('nodes get in although others leave as many connections standing as there m
   const gone = new Promise((resolve) => standing[0]?.once('close', resolve))
   await gone
   const connection = await nodeEnv().network.connect(address, { sharedKey: key })
-  const ended = new Promise<void>((resolve) =>
-    connection.start({ onData: () => {}, onClose: () => resolve() }),
-  )
+  const ended = new Promise<void>((resolve) => connection.start({ onData: () => {}, onClose: () => resolve() }))
   connection.write([Buffer.from('x')])
   await ended
   assert.equal(accepted.length, 1)

@@ -7,14 +7,7 @@ import * as net from 'node:net'
 import * as tls from 'node:tls'
 import { assert } from '../../base/assert.ts'
 import { hostPort } from '../../base/hosts.ts'
-import {
-  type Connection,
-  type NetAddress,
-  NetError,
-  NO_ENCRYPTION,
-  type NetListener,
-  OTHER_KEY,
-} from '../network.ts'
+import { type Connection, type NetAddress, NetError, NO_ENCRYPTION, type NetListener, OTHER_KEY } from '../network.ts'
 import { SHARED_KEY_BYTES, type SharedKey } from '../tls.ts'
 import type { Destination } from './host-names.ts'
 import { beginsTls, boundHandshakes } from './handshakes.ts'
@@ -23,11 +16,7 @@ import { connected, listening, SOCKET_OPTIONS } from './node-sockets.ts'
 import { plainHost } from './plain-host.ts'
 
 /** OpenSSL takes a shared key as one for SHA-256, and no other cipher then. */
-const PROTOCOL = {
-  minVersion: 'TLSv1.3',
-  maxVersion: 'TLSv1.3',
-  ciphers: 'TLS_AES_128_GCM_SHA256',
-} as const
+const PROTOCOL = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
 /** The name that goes with the key; it is sent in the clear. */
 const KEY_NAME = 'chronik'
 /** For the first byte, and then for the handshake. */
@@ -78,11 +67,7 @@ export function listenWithKey(
 }
 
 /** It is still there to be read. */
-function takeBeginning(
-  socket: net.Socket,
-  withinMs: number,
-  then: (beginning: Uint8Array) => void,
-): void {
+function takeBeginning(socket: net.Socket, withinMs: number, then: (beginning: Uint8Array) => void): void {
   // It then closes by itself, and whoever has the connection hears of that.
   socket.on('error', () => {})
   const giveUp = (): void => void socket.destroy()
@@ -110,8 +95,7 @@ export function connectWithKey(
     ca: [],
     rejectUnauthorized: true,
     // Asked only where the other side has shown a certificate and not used the key.
-    checkServerIdentity: () =>
-      new Error('it presents a certificate instead of using the shared key'),
+    checkServerIdentity: () => new Error('it presents a certificate instead of using the shared key'),
   })
   return connected(socket, {
     address,

@@ -4,11 +4,7 @@ import type { Server, Socket } from 'node:net'
 import { hostPort } from '../../base/hosts.ts'
 import { NetError, type Connection, type NetAddress, type NetListener } from '../network.ts'
 
-export const SOCKET_OPTIONS = {
-  noDelay: true,
-  keepAlive: true,
-  keepAliveInitialDelay: 30_000,
-} as const
+export const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 } as const
 const BACKLOG = 1024
 
 /** Resolves once the server has its port. Fails with NetError. */

@@ -23,10 +23,8 @@ const certificates = {
 function encrypting(env: Env): Env {
   const { network: plain } = env
   const network: Network = {
-    listen: (address, accept) =>
-      plain.listen(address, accept, { tls: { identity: certificates.server } }),
-    connect: (address, options) =>
-      plain.connect(address, { ...options, tls: { authorities: authority.certificate } }),
+    listen: (address, accept) => plain.listen(address, accept, { tls: { identity: certificates.server } }),
+    connect: (address, options) => plain.connect(address, { ...options, tls: { authorities: authority.certificate } }),
   }
   return { ...env, network }
 }
@@ -35,11 +33,7 @@ networkContract('node network, encrypted', (body) =>
   body({ server: encrypting(nodeEnv()), client: encrypting(nodeEnv()), host: '127.0.0.1' }),
 )
 
-tlsContract(
-  'node network',
-  (body) => body({ server: nodeEnv(), client: nodeEnv(), host: '127.0.0.1' }),
-  certificates,
-)
+tlsContract('node network', (body) => body({ server: nodeEnv(), client: nodeEnv(), host: '127.0.0.1' }), certificates)
 
 test('a certificate is good for its names alone', async () => {
   const { network } = nodeEnv()
@@ -50,9 +44,7 @@ test('a certificate is good for its names alone', async () => {
     { tls: { identity } },
   )
   const connect = (serverName: string) =>
-    network.connect(listener.address, {
-      tls: { authorities: authority.certificate, serverName },
-    })
+    network.connect(listener.address, { tls: { authorities: authority.certificate, serverName } })
   const connection = await connect('node-1.test')
   connection.start({ onData: () => {}, onClose: () => {} })
   connection.destroy()

@@ -24,8 +24,7 @@ export async function listenEncrypted(
   const { server, renew } = encryptingServer(address, options, {
     pauseOnConnect: true,
     handshakeMs,
-    onEncrypted: (socket) =>
-      onConnection(new NodeConnection(socket, { peerCertificate: peerCertificateOf(socket) })),
+    onEncrypted: (socket) => onConnection(new NodeConnection(socket, { peerCertificate: peerCertificateOf(socket) })),
   })
   return { ...(await listening(server, address)), renew }
 }
@@ -93,8 +92,7 @@ export function connectEncrypted(
     address,
     timeoutMs: options.timeoutMs,
     event: 'secureConnect',
-    make: (standing) =>
-      new NodeConnection(standing, { peerCertificate: peerCertificateOf(standing) }),
+    make: (standing) => new NodeConnection(standing, { peerCertificate: peerCertificateOf(standing) }),
   })
 }
 

@@ -9,8 +9,7 @@ const [TIMEOUT_MS, IDLE_MS] = [1, 2]
 /** Real threads, and timers that the test fires. */
 function setUp() {
   const timers = new Map<number, PromiseWithResolvers<() => void>>()
-  const slot = (delayMs: number) =>
-    timers.get(delayMs) ?? timers.set(delayMs, Promise.withResolvers()).get(delayMs)!
+  const slot = (delayMs: number) => timers.get(delayMs) ?? timers.set(delayMs, Promise.withResolvers()).get(delayMs)!
   const after = (delayMs: number, callback: () => void) => {
     slot(delayMs).resolve(callback)
     return { cancel: () => void timers.delete(delayMs) }

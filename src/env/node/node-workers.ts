@@ -2,13 +2,7 @@
 
 import type { Worker } from 'node:worker_threads'
 import { assert } from '../../base/assert.ts'
-import type {
-  WorkerLimits,
-  WorkerOutcome,
-  WorkerProgram,
-  Workers,
-  WorkerThread,
-} from '../workers.ts'
+import type { WorkerLimits, WorkerOutcome, WorkerProgram, Workers, WorkerThread } from '../workers.ts'
 
 /** Text rather than a file, so that it is the same in the sources and in the bundle. A rejection ends the thread with its error. */
 const BOOTSTRAP = `
@@ -61,8 +55,7 @@ class NodeWorkerThread<Request, Response> implements WorkerThread<Request, Respo
     worker.on('messageerror', (error) => this.#take()?.reject(error))
     worker.on('error', (error: NodeJS.ErrnoException) => {
       this.#ended = true
-      if (error.code === 'ERR_WORKER_OUT_OF_MEMORY')
-        this.#take()?.resolve({ kind: 'out-of-memory' })
+      if (error.code === 'ERR_WORKER_OUT_OF_MEMORY') this.#take()?.resolve({ kind: 'out-of-memory' })
       else this.#take()?.reject(error)
     })
     worker.on('exit', () => {

@@ -9,11 +9,7 @@ export async function packageFiles(folder: string): Promise<ReadonlyMap<string, 
   const directory = join(packageRoot(), folder)
   if (!existsSync(directory)) return new Map()
   const names = await readdir(directory)
-  return new Map(
-    await Promise.all(
-      names.map(async (name) => [name, await readFile(join(directory, name))] as const),
-    ),
-  )
+  return new Map(await Promise.all(names.map(async (name) => [name, await readFile(join(directory, name))] as const)))
 }
 
 /** This file is deeper in the sources than in what is built of them; the manifest is at the root of both. */

@@ -14,12 +14,7 @@ export class DiskPool {
     this.#queues = new DiskQueues(shares)
   }
 
-  run<T>(
-    lane: DiskLane,
-    operation: string,
-    path: string,
-    start: (done: Callback<T>) => void,
-  ): Promise<T> {
+  run<T>(lane: DiskLane, operation: string, path: string, start: (done: Callback<T>) => void): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const limiter = this.#queues.of(lane, operation)
       const begin = (): void => {

@@ -21,8 +21,7 @@ export const portOf = ({ port, protocol }: URL): number =>
 
 /** Undefined: connect directly. Fails with NetError if the variable is not the URL of an HTTP proxy. */
 export function proxyFor(to: URL, environment: Environment): HttpProxy | undefined {
-  const read = (name: string): string =>
-    (environment[name.toLowerCase()] || environment[name] || '').trim()
+  const read = (name: string): string => (environment[name.toLowerCase()] || environment[name] || '').trim()
   const variable = to.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
   const text = read(variable)
   const exceptions = read('NO_PROXY')
@@ -40,8 +39,7 @@ export function proxyFor(to: URL, environment: Environment): HttpProxy | undefin
   const login = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`)
   return {
     ...{ isTls: url.protocol === 'https:', host: hostOf(url), port: portOf(url) },
-    headers:
-      url.username === '' ? {} : { 'proxy-authorization': `Basic ${login.toString('base64')}` },
+    headers: url.username === '' ? {} : { 'proxy-authorization': `Basic ${login.toString('base64')}` },
   }
 }
 

@@ -38,12 +38,14 @@ function openTunnel(proxy: HttpProxy, to: NetAddress, names: HostNames): Promise
   const { isTls, host, port, headers } = proxy
   const [target, name] = [hostPort(to), `proxy ${hostPort(proxy)}`]
   return new Promise((resolve, reject) => {
-    const request = process.getBuiltinModule(isTls ? 'node:https' : 'node:http').request({
-      ...{ host, port, method: 'CONNECT', path: target, agent: false },
-      headers: { ...headers, host: target },
-      lookup: names.lookupWithin(TUNNEL_MS_MAX / 2),
-      ...(isTls ? { servername: serverNameOf(proxy) } : {}),
-    })
+    const request = process
+      .getBuiltinModule(isTls ? 'node:https' : 'node:http')
+      .request({
+        ...{ host, port, method: 'CONNECT', path: target, agent: false },
+        headers: { ...headers, host: target },
+        lookup: names.lookupWithin(TUNNEL_MS_MAX / 2),
+        ...(isTls ? { servername: serverNameOf(proxy) } : {}),
+      })
     const timeout = setTimeout(
       () => request.destroy(new NetError('ETIMEDOUT', `no response in ${TUNNEL_MS_MAX} ms`)),
       TUNNEL_MS_MAX,

@@ -25,9 +25,8 @@ async function listen(t: TestContext, server: Server): Promise<number> {
 test('a request uses the proxy only if it asks for it, and TLS stays end to end', async (t) => {
   const authority = new TestAuthority('authority')
   const { certificates, key } = authority.identity('server')
-  const server = createTlsServer(
-    { cert: Buffer.from(certificates), key: Buffer.from(key) },
-    ({ headers }, response) => response.end(headers['proxy-authorization'] ?? 'from the server'),
+  const server = createTlsServer({ cert: Buffer.from(certificates), key: Buffer.from(key) }, ({ headers }, response) =>
+    response.end(headers['proxy-authorization'] ?? 'from the server'),
   )
   const serverPort = await listen(t, server)
   const target = `127.0.0.1:${serverPort}`
@@ -93,8 +92,7 @@ test('NO_PROXY names domains, addresses, ports and CIDR blocks', () => {
     assert.equal(proxy === undefined, isDirect, `${NO_PROXY} for ${host}`)
   }
   assert.equal(proxyFor(new URL('https://s3.test'), { HTTP_PROXY: 'proxy:3128' }), undefined)
-  assert.throws(
-    () => proxyFor(new URL('https://s3.test'), { HTTPS_PROXY: 'socks5://me:secret@proxy' }),
-    { message: 'HTTPS_PROXY must be a URL such as http://proxy:3128' },
-  )
+  assert.throws(() => proxyFor(new URL('https://s3.test'), { HTTPS_PROXY: 'socks5://me:secret@proxy' }), {
+    message: 'HTTPS_PROXY must be a URL such as http://proxy:3128',
+  })
 })

@@ -28,8 +28,7 @@ export function readInPlace(socket: Socket, room: () => Uint8Array | undefined):
   const stream = Duplex.prototype
   Object.assign(socket, {
     [inside.onRead]: onRead,
-    [inside.nextTarget]: () =>
-      (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare,
+    [inside.nextTarget]: () => (isSure && socket.readableLength === 0 ? room() : undefined) ?? spare,
     // The socket's own would now start and stop reading without a look at how much its stream holds.
     pause: stream.pause.bind(socket),
     resume: stream.resume.bind(socket),

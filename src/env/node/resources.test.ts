@@ -5,9 +5,7 @@ import { test } from 'node:test'
 import { cgroupLimits } from './resources.ts'
 
 const limits = (own: string, files: Readonly<Record<string, string>>) =>
-  cgroupLimits((path) =>
-    path === '/proc/self/cgroup' ? own : (files[path.replace('/sys/fs/cgroup/', '')] ?? ''),
-  )
+  cgroupLimits((path) => (path === '/proc/self/cgroup' ? own : (files[path.replace('/sys/fs/cgroup/', '')] ?? '')))
 
 test('the lowest limit of a cgroup and its ancestors counts', () => {
   const files = {
@@ -20,12 +18,6 @@ test('the lowest limit of a cgroup and its ancestors counts', () => {
 })
 
 test('a container with cgroup v1 sees its limits at the root', () => {
-  const files = {
-    'cpu,cpuacct/cpu.cfs_quota_us': '300000\n',
-    'cpu,cpuacct/cpu.cfs_period_us': '100000\n',
-  }
-  assert.deepEqual(limits('5:memory:/x\n4:cpu,cpuacct:/x\n', files), {
-    cores: 3,
-    memoryBytes: Infinity,
-  })
+  const files = { 'cpu,cpuacct/cpu.cfs_quota_us': '300000\n', 'cpu,cpuacct/cpu.cfs_period_us': '100000\n' }
+  assert.deepEqual(limits('5:memory:/x\n4:cpu,cpuacct:/x\n', files), { cores: 3, memoryBytes: Infinity })
 })

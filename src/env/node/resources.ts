@@ -21,20 +21,13 @@ export function availableResources(): Resources {
 export function cgroupLimits(read: (path: string) => string): Resources {
   const cores: number[] = []
   const memory: number[] = []
-  for (const [, controllers = '', path = ''] of read('/proc/self/cgroup').matchAll(
-    /^\d+:([^:]*):(.*)$/gm,
-  )) {
+  for (const [, controllers = '', path = ''] of read('/proc/self/cgroup').matchAll(/^\d+:([^:]*):(.*)$/gm)) {
     const names = path.split('/')
     for (let depth = names.length; depth > 0; depth--) {
-      const directory = ['/sys/fs/cgroup', controllers, ...names.slice(0, depth)]
-        .filter(Boolean)
-        .join('/')
+      const directory = ['/sys/fs/cgroup', controllers, ...names.slice(0, depth)].filter(Boolean).join('/')
       const value = (name: string): number => Number(read(`${directory}/${name}`))
       const [quota, period] = read(`${directory}/cpu.max`).split(' ')
-      cores.push(
-        Number(quota) / Number(period),
-        value('cpu.cfs_quota_us') / value('cpu.cfs_period_us'),
-      )
+      cores.push(Number(quota) / Number(period), value('cpu.cfs_quota_us') / value('cpu.cfs_period_us'))
       memory.push(value('memory.max'), value('memory.high'), value('memory.limit_in_bytes'))
     }
   }

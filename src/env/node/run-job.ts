@@ -42,10 +42,7 @@ async function fileProblem(path: string): Promise<string | undefined> {
 }
 
 export function startJob({ program, args, environment, input }: JobSpec): RunningJob {
-  const child = spawn(program, args, {
-    stdio: ['pipe', 'inherit', 'inherit'],
-    env: { ...process.env, ...environment },
-  })
+  const child = spawn(program, args, { stdio: ['pipe', 'inherit', 'inherit'], env: { ...process.env, ...environment } })
   const exit = new Promise<ChildExit>((resolve) => {
     child.on('error', (error) => resolve({ code: null, signal: null, error: error.message }))
     child.on('exit', (code, signal) => resolve({ code, signal }))

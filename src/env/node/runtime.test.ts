@@ -1,13 +1,5 @@
 import assert from 'node:assert/strict'
-import {
-  chmodSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -37,14 +29,8 @@ test('the cache directory of a service comes first, if it exists', () => {
 
 test('a node says which optimizations an untested Node switches off', () => {
   assert.equal(disabledOptimizationsWarning('24.21.0'), undefined)
-  assert.match(
-    disabledOptimizationsWarning('26.10.0') ?? '',
-    /without garbage collector tuning on Node 26/,
-  )
-  assert.match(
-    disabledOptimizationsWarning('25.1.0') ?? '',
-    /without in-place socket reads and garbage/,
-  )
+  assert.match(disabledOptimizationsWarning('26.10.0') ?? '', /without garbage collector tuning on Node 26/)
+  assert.match(disabledOptimizationsWarning('25.1.0') ?? '', /without in-place socket reads and garbage/)
 })
 
 test('users have directories of their own', () => {

@@ -27,20 +27,13 @@ const OPTIMIZATIONS = {
 
 type Optimization = keyof typeof OPTIMIZATIONS
 
-export function nodeSupports(
-  optimization: Optimization,
-  version: string = process.versions.node,
-): boolean {
+export function nodeSupports(optimization: Optimization, version: string = process.versions.node): boolean {
   return OPTIMIZATIONS[optimization].includes(Number.parseInt(version))
 }
 
 /** Undefined if every optimization works on this version of Node. */
-export function disabledOptimizationsWarning(
-  version: string = process.versions.node,
-): string | undefined {
-  const off = (Object.keys(OPTIMIZATIONS) as Optimization[]).filter(
-    (name) => !nodeSupports(name, version),
-  )
+export function disabledOptimizationsWarning(version: string = process.versions.node): string | undefined {
+  const off = (Object.keys(OPTIMIZATIONS) as Optimization[]).filter((name) => !nodeSupports(name, version))
   if (off.length === 0) return undefined
   return `running without ${off.join(' and ')} on Node ${version}; Chronik is tuned for Node ${NODE_MAJOR_MIN}`
 }
@@ -57,12 +50,7 @@ export function refuseOlderNode(): void {
  * systemd sets CACHE_DIRECTORY.
  */
 export function compileCacheRoots(environment: NodeJS.ProcessEnv): string[] {
-  const roots = [
-    environment['CACHE_DIRECTORY']?.split(':')[0],
-    environment['TMPDIR'],
-    '/var/tmp',
-    tmpdir(),
-  ]
+  const roots = [environment['CACHE_DIRECTORY']?.split(':')[0], environment['TMPDIR'], '/var/tmp', tmpdir()]
   return roots.filter((root): root is string => root !== undefined && existsSync(root))
 }
 
@@ -76,9 +64,7 @@ export function isPrivateDirectory(path: string, uid: number | undefined): boole
     mkdirSync(path, { recursive: true, mode: 0o700 })
     const stat = lstatSync(path)
     // Where there are no user ids, the temporary directory is the user's own.
-    return (
-      stat.isDirectory() && (uid === undefined || (stat.uid === uid && (stat.mode & 0o022) === 0))
-    )
+    return stat.isDirectory() && (uid === undefined || (stat.uid === uid && (stat.mode & 0o022) === 0))
   } catch {
     return false
   }

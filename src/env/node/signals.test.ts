@@ -22,9 +22,7 @@ const script = `
 `
 
 /** Started with these words, and ready. */
-async function start(
-  ...words: readonly string[]
-): Promise<{ child: ChildProcess; said: () => string }> {
+async function start(...words: readonly string[]): Promise<{ child: ChildProcess; said: () => string }> {
   const child = spawn(process.execPath, ['--input-type=module', '-e', script, ...words], {
     stdio: ['ignore', 'pipe', 'inherit'],
   })

@@ -38,10 +38,7 @@ export function endAsOthers(isFirstProcess = process.pid === 1): void {
 }
 
 /** Calls `listener` on each of the signals instead of ending the process; the returned function undoes that. */
-export function onSignal(
-  signals: readonly StopSignal[],
-  listener: (signal: StopSignal) => void,
-): () => void {
+export function onSignal(signals: readonly StopSignal[], listener: (signal: StopSignal) => void): () => void {
   const handlers = signals
     .filter((signal) => signal !== 'SIGHUP' || isOfTerminal())
     .map((signal) => ({ signal, handler: () => listener(signal) }))

@@ -39,8 +39,7 @@ test('a supervisor is told what was said, and other children of ours don’t kno
   assert.equal(supervisor?.silenceMsMax, 30_000)
   supervisor.tell('READY=1', 'STATUS=two  words, * $HOME `id` "\n\tand more')
   supervisor.tell('WATCHDOG=1')
-  const expected =
-    '/run/s|READY=1|STATUS=two  words, * $HOME `id` "  and more|\n/run/s|WATCHDOG=1|\n'
+  const expected = '/run/s|READY=1|STATUS=two  words, * $HOME `id` "  and more|\n/run/s|WATCHDOG=1|\n'
   await until(() => heard().length >= expected.length)
   assert.equal(heard(), expected)
 })
@@ -68,19 +67,13 @@ test('a notifier that fails or is missing is named once', async () => {
     await until(() => lines.length > 0)
     await sleep(50)
     assert.equal(lines.length, 1)
-    assert.match(
-      lines[0] ?? '',
-      /WARN {2}the status of this process could not be sent to its supervisor/,
-    )
+    assert.match(lines[0] ?? '', /WARN {2}the status of this process could not be sent to its supervisor/)
     assert.match(lines[0] ?? '', reason)
   }
 })
 
 test('a relay that was killed is followed by another', async () => {
-  const { PATH, heard } = notifier(
-    'killed',
-    'echo "$@" >>"$0.heard"; [ "$1" != last ] || kill -9 $PPID',
-  )
+  const { PATH, heard } = notifier('killed', 'echo "$@" >>"$0.heard"; [ "$1" != last ] || kill -9 $PPID')
   const supervisor = takeSupervisor({ PATH, NOTIFY_SOCKET: '/run/s' }, silent)
   supervisor?.tell('last')
   await until(() => heard() === 'last\n')

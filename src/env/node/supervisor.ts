@@ -30,20 +30,14 @@ while IFS= read -r line; do
 done`
 
 /** Undefined where nobody listens. Takes the variables out of `environment`, this process' own. */
-export function takeSupervisor(
-  environment: Record<string, string | undefined>,
-  log: Logger,
-): Supervisor | undefined {
+export function takeSupervisor(environment: Record<string, string | undefined>, log: Logger): Supervisor | undefined {
   const [socket, watchdog, watched] = VARIABLES.map((name) => environment[name])
   for (const name of VARIABLES) delete environment[name]
   if (socket === undefined || socket === '') return undefined
   const isWatched = watched === undefined || watched === String(process.pid)
   const silenceMsMax = isWatched ? Number(watchdog ?? 0) / 1000 : 0
   const relay = new Relay({ PATH: environment['PATH'], NOTIFY_SOCKET: socket }, log)
-  return {
-    silenceMsMax: silenceMsMax > 0 ? silenceMsMax : undefined,
-    tell: (...news) => relay.write(news),
-  }
+  return { silenceMsMax: silenceMsMax > 0 ? silenceMsMax : undefined, tell: (...news) => relay.write(news) }
 }
 
 class Relay {
@@ -65,10 +59,7 @@ class Relay {
 
   /** Anew where the last one was killed. None of its handles keeps this process alive. */
   #start(): ChildProcess {
-    const shell = spawn('/bin/sh', ['-c', RELAY], {
-      stdio: ['pipe', 'ignore', 'pipe'],
-      env: { ...this.#environment },
-    })
+    const shell = spawn('/bin/sh', ['-c', RELAY], { stdio: ['pipe', 'ignore', 'pipe'], env: { ...this.#environment } })
     const gone = (): void => {
       if (this.#shell === shell) this.#shell = undefined
     }

@@ -28,9 +28,7 @@ diskContract('simulated disk', (body) =>
   }),
 )
 
-clockContract('simulated clock', (body) =>
-  eachSeed((simulation) => body(simulation.host('a').boot())),
-)
+clockContract('simulated clock', (body) => eachSeed((simulation) => body(simulation.host('a').boot())))
 
 networkContract('simulated network', (body) =>
   eachSeed((simulation) => {

@@ -53,9 +53,7 @@ export class Scheduler {
 
   /** Equal for two runs of one seed; anything that both did differently shows in it. */
   get traceHash(): string {
-    return [this.#hashHigh, this.#hashLow]
-      .map((half) => (half >>> 0).toString(16).padStart(8, '0'))
-      .join('')
+    return [this.#hashHigh, this.#hashLow].map((half) => (half >>> 0).toString(16).padStart(8, '0')).join('')
   }
 
   trace(value: number): void {

@@ -3,15 +3,7 @@
 import type { DiskErrorCode } from '../disk.ts'
 import type { Prng } from './prng.ts'
 
-export type FaultyOperation =
-  | 'open'
-  | 'read'
-  | 'write'
-  | 'sync'
-  | 'truncate'
-  | 'rename'
-  | 'unlink'
-  | 'syncDirectory'
+export type FaultyOperation = 'open' | 'read' | 'write' | 'sync' | 'truncate' | 'rename' | 'unlink' | 'syncDirectory'
 
 export interface DiskFault {
   readonly operation: FaultyOperation

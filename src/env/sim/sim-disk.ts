@@ -173,11 +173,7 @@ export class SimDisk implements Disk {
     this.#scheduler.trace(plan.bytes ?? 0)
   }
 
-  async open(
-    path: string,
-    mode: OpenMode,
-    options: { readonly lane?: DiskLane } = {},
-  ): Promise<DiskFile> {
+  async open(path: string, mode: OpenMode, options: { readonly lane?: DiskLane } = {}): Promise<DiskFile> {
     const lane = options.lane ?? 'background'
     const { files } = this
     const inode = await this.perform({

@@ -97,12 +97,7 @@ export class SimFileSystem {
   }
 
   /** That of the first `depth` names of the path. */
-  #directory(
-    path: string,
-    operation: string,
-    names: readonly string[],
-    depth: number,
-  ): SimDirectory {
+  #directory(path: string, operation: string, names: readonly string[], depth: number): SimDirectory {
     let node: SimNode = this.#root
     for (let i = 0; i < depth; i++) {
       if (node.kind !== 'directory') throw new DiskError('ENOTDIR', operation, path)

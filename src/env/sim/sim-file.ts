@@ -25,9 +25,7 @@ export class SimFile implements DiskFile {
   }
 
   read(target: Uint8Array, position: number): Promise<number> {
-    return this.#perform('read', target.byteLength, {
-      effect: () => this.#inode.read(target, position),
-    })
+    return this.#perform('read', target.byteLength, { effect: () => this.#inode.read(target, position) })
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
@@ -117,12 +115,7 @@ export class SimFile implements DiskFile {
     if (this.#closing) throw this.#closedError('close')
     this.#closing = true
     if (this.#running > 0) await new Promise<void>((resolve) => (this.#whenIdle = resolve))
-    await this.#disk.perform({
-      operation: 'close',
-      path: this.#path,
-      lane: this.#lane,
-      effect: () => {},
-    })
+    await this.#disk.perform({ operation: 'close', path: this.#path, lane: this.#lane, effect: () => {} })
   }
 
   #perform<T>(operation: string, bytes: number, plan: Effects<T>): Promise<T> {

@@ -146,9 +146,7 @@ export class SimHost {
 
   /** Flips a random bit of a random file among those that match; undefined when none has a byte. */
   flipBit(path: RegExp): { readonly path: string; readonly position: number } | undefined {
-    const found = this.files
-      .files()
-      .filter((entry) => path.test(entry.path) && entry.file.bytes > 0)
+    const found = this.files.files().filter((entry) => path.test(entry.path) && entry.file.bytes > 0)
     if (found.length === 0) return undefined
     const { file, path: flipped } = this.#chance.pick(found)
     const position = this.#chance.below(file.bytes)

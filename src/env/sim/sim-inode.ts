@@ -154,11 +154,7 @@ export class SimInode {
     return taken
   }
 
-  #apply(
-    write: PendingWrite,
-    keep: (sectorEnd: number) => boolean,
-    lostAbove = Number.POSITIVE_INFINITY,
-  ): void {
+  #apply(write: PendingWrite, keep: (sectorEnd: number) => boolean, lostAbove = Number.POSITIVE_INFINITY): void {
     const { start, image } = write
     // The new size and the new data are separate writes: either may be there without the other, and the size may have
     // moved a part of the way.

@@ -269,9 +269,7 @@ export class SimNetworkPort implements Network {
       const problem = tls && identityProblem(tls.identity)
       if (problem !== undefined) return reject(problem)
       if (!LOCAL_NAMES.has(address.host) && !this.#isOwn(address.host)) {
-        reject(
-          new NetError('EADDRNOTAVAIL', `listen on ${address.host}: not an address of this host`),
-        )
+        reject(new NetError('EADDRNOTAVAIL', `listen on ${address.host}: not an address of this host`))
         return
       }
       const port = address.port === 0 ? this.#freePort() : address.port
@@ -302,9 +300,7 @@ export class SimNetworkPort implements Network {
     const where = `connect to ${address.host}:${address.port}`
     const deadlineMs = this.#network.scheduler.nowMs + (options.timeoutMs ?? CONNECT_TIMEOUT_MS)
     return this.#later((resolve, reject) => {
-      const to = LOCAL_NAMES.has(address.host)
-        ? this.#host.address
-        : this.#network.addressOf(address.host)
+      const to = LOCAL_NAMES.has(address.host) ? this.#host.address : this.#network.addressOf(address.host)
       if (to === undefined) {
         reject(new NetError('ENOTFOUND', `${where}: no such host`))
         return
@@ -352,9 +348,7 @@ export class SimNetworkPort implements Network {
     const listening = target.listeners.get(address.port)
     if (listening === undefined || !listening.process.alive) {
       const refused = `connect to ${address.host}:${address.port}: connection refused`
-      this.#after(network.delayMs(target.name, this.#host.name, 0), () =>
-        reject(new NetError('ECONNREFUSED', refused)),
-      )
+      this.#after(network.delayMs(target.name, this.#host.name, 0), () => reject(new NetError('ECONNREFUSED', refused)))
       return
     }
     const near = { host: this.#host.name, port: this.#freePort() }
@@ -399,15 +393,12 @@ export class SimNetworkPort implements Network {
   #freePort(): number {
     const { listeners } = this.#host
     do {
-      this.#host.nextPort =
-        this.#host.nextPort >= 60_999 ? FIRST_FREE_PORT : this.#host.nextPort + 1
+      this.#host.nextPort = this.#host.nextPort >= 60_999 ? FIRST_FREE_PORT : this.#host.nextPort + 1
     } while (listeners.has(this.#host.nextPort))
     return this.#host.nextPort
   }
 
-  #later<T>(
-    body: (resolve: (value: T) => void, reject: (error: NetError) => void) => void,
-  ): Promise<T> {
+  #later<T>(body: (resolve: (value: T) => void, reject: (error: NetError) => void) => void): Promise<T> {
     return new Promise((resolve, reject) => {
       if (!this.#process.alive) return
       const delayMs = this.#network.delayMs(this.#host.name, this.#host.name, 0)

@@ -66,10 +66,8 @@ export class SimOutgoingHttp implements OutgoingHttp {
         if (answer === undefined) fail('ECONNREFUSED', 'connection refused')
         else if (told === undefined) hang()
         else if (told.isCut === true) fail('ECONNRESET', 'the response ends early')
-        else if (told.body.length > bytesMax)
-          fail('EMSGSIZE', `the response exceeds the limit of ${bytesMax} bytes`)
-        else
-          resolve({ status: told.status, headers: told.headers, body: Uint8Array.from(told.body) })
+        else if (told.body.length > bytesMax) fail('EMSGSIZE', `the response exceeds the limit of ${bytesMax} bytes`)
+        else resolve({ status: told.status, headers: told.headers, body: Uint8Array.from(told.body) })
       })
     })
     return promise
@@ -80,10 +78,7 @@ export class SimOutgoingHttp implements OutgoingHttp {
   }
 }
 
-function keptOf(
-  told: SimAnswer | undefined,
-  { rangeOfWhole }: OutgoingRequest,
-): SimAnswer | undefined {
+function keptOf(told: SimAnswer | undefined, { rangeOfWhole }: OutgoingRequest): SimAnswer | undefined {
   const isWhole = told?.status === 200 && told.headers['content-range'] === undefined
   if (!isWhole || rangeOfWhole === undefined) return told
   return { ...told, body: told.body.subarray(rangeOfWhole.from, rangeOfWhole.to) }

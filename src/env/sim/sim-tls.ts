@@ -1,13 +1,7 @@
 // Encryption in the simulated world: nothing is encrypted, and no signature or name is checked, but the sides get through to each other, or
 // don't, as over the real network. A chain of certificates counts as signed by an authority whose certificate it holds.
 
-import {
-  type ConnectOptions,
-  type ListenOptions,
-  NetError,
-  NO_ENCRYPTION,
-  OTHER_KEY,
-} from '../network.ts'
+import { type ConnectOptions, type ListenOptions, NetError, NO_ENCRYPTION, OTHER_KEY } from '../network.ts'
 import { certificatesIn } from '../certificates.ts'
 import { type ConnectTls, type ListenTls, type TlsIdentity } from '../tls.ts'
 
@@ -22,20 +16,11 @@ interface Through {
 export type Handshake =
   | Through
   /** The client hears it at once; with `both`, the listener too. */
-  | {
-      readonly kind: 'refused-by-client' | 'refused-by-both'
-      readonly reason: string
-      readonly code?: string
-    }
+  | { readonly kind: 'refused-by-client' | 'refused-by-both'; readonly reason: string; readonly code?: string }
   /** The client takes the connection for standing, and then it ends. */
   | { readonly kind: 'refused-by-server'; readonly reason: string; readonly code?: string }
 
-const PLAIN: Through = {
-  kind: 'through',
-  server: undefined,
-  client: undefined,
-  hasSharedKey: false,
-}
+const PLAIN: Through = { kind: 'through', server: undefined, client: undefined, hasSharedKey: false }
 
 export function handshake(client: ConnectOptions, server: ListenOptions): Handshake {
   return client.sharedKey === undefined && server.sharedKey === undefined
@@ -46,9 +31,7 @@ export function handshake(client: ConnectOptions, server: ListenOptions): Handsh
 function byKey({ sharedKey, tls }: ConnectOptions, server: ListenOptions): Handshake {
   const known = server.sharedKey?.key
   if (sharedKey === undefined) {
-    return tls === undefined
-      ? PLAIN
-      : { kind: 'refused-by-client', reason: 'it has no certificate' }
+    return tls === undefined ? PLAIN : { kind: 'refused-by-client', reason: 'it has no certificate' }
   }
   if (known === undefined) {
     const reason = 'the other side did not encrypt'
@@ -91,7 +74,5 @@ export function identityProblem({ certificates }: TlsIdentity): NetError | undef
 /** The well-known authorities sign nothing in this world. */
 function isSigned({ certificates }: TlsIdentity, authorities?: Uint8Array): boolean {
   const known = certificatesIn(authorities ?? new Uint8Array())
-  return certificatesIn(certificates).some((one) =>
-    known.some((authority) => Buffer.compare(one, authority) === 0),
-  )
+  return certificatesIn(certificates).some((one) => known.some((authority) => Buffer.compare(one, authority) === 0))
 }

@@ -5,9 +5,7 @@ import type { WorkerHandler, WorkerProgram, Workers, WorkerThread } from '../wor
 
 export function simWorkers(host: Pick<Host, 'compute'>): Workers {
   return {
-    start<Request, Response>(
-      program: WorkerProgram<Request, Response>,
-    ): WorkerThread<Request, Response> {
+    start<Request, Response>(program: WorkerProgram<Request, Response>): WorkerThread<Request, Response> {
       let handler: WorkerHandler<Request, Response> | undefined
       let stopped = false
       return {

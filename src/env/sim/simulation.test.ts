@@ -35,10 +35,7 @@ async function content(env: Env, path: string): Promise<Uint8Array | undefined> 
 }
 
 /** How often each outcome came up over the seeds. */
-async function tally(
-  seeds: number,
-  run: (simulation: Simulation) => Promise<string>,
-): Promise<Map<string, number>> {
+async function tally(seeds: number, run: (simulation: Simulation) => Promise<string>): Promise<Map<string, number>> {
   const counts = new Map<string, number>()
   for (let seed = 0; seed < seeds; seed++) {
     const outcome = await run(new Simulation(seed))
@@ -134,10 +131,7 @@ test('a durable write is safe once it returned, torn or lost before, and says no
   }
   const [data, zeros, both] = ['data', 'zeros', 'data and zeros'].map((it) => `whole size, ${it}`)
   const after = await tally(100, run(true))
-  assert.deepEqual(
-    [...after.keys()].sort(),
-    [`${both} | ${data}`, `${data} | ${data}`, `${zeros} | ${data}`].sort(),
-  )
+  assert.deepEqual([...after.keys()].sort(), [`${both} | ${data}`, `${data} | ${data}`, `${zeros} | ${data}`].sort())
   const before = await tally(200, run(false))
   for (const own of [data, zeros, both]) {
     assert.ok([...before.keys()].some((outcome) => outcome.endsWith(`| ${own}`)))
@@ -380,10 +374,7 @@ test('a partition holds bytes back until it heals, one way or both', async () =>
   server.write([new Uint8Array(2)])
   await simulation.run({ untilMs: simulation.nowMs + 1_000 })
   assert.deepEqual(heard, ['client got 2'])
-  const connecting = simulation
-    .host('x')
-    .boot()
-    .network.connect({ host: 's', port: 9092 }, { timeoutMs: 700 })
+  const connecting = simulation.host('x').boot().network.connect({ host: 's', port: 9092 }, { timeoutMs: 700 })
   simulation.network.partition([['x'], ['s', 'c']])
   await assert.rejects(simulation.settle(connecting), (error) => {
     return error instanceof NetError && error.code === 'ETIMEDOUT'

@@ -10,10 +10,7 @@ test('holds what plain bytes would hold, whatever is written, cut off and copied
   const sparse = new SparseBytes()
   let plain = Buffer.alloc(0)
   const resize = (bytes: number): void => {
-    plain = Buffer.concat([
-      plain.subarray(0, bytes),
-      Buffer.alloc(Math.max(0, bytes - plain.length)),
-    ])
+    plain = Buffer.concat([plain.subarray(0, bytes), Buffer.alloc(Math.max(0, bytes - plain.length))])
   }
   for (let step = 0; step < 2_000; step++) {
     const position = chance.between(0, BYTES_MAX)

@@ -36,8 +36,7 @@ export class SparseBytes {
       const written = bytes.subarray(at, at + piece)
       const page = this.#pages[index]
       if (page !== undefined) page.set(written, from)
-      else if (!isZero(written))
-        (this.#pages[index] = new Uint8Array(PAGE_BYTES)).set(written, from)
+      else if (!isZero(written)) (this.#pages[index] = new Uint8Array(PAGE_BYTES)).set(written, from)
     }
   }
 
@@ -70,8 +69,7 @@ export class SparseBytes {
   resize(bytes: number): void {
     if (bytes < this.#bytes) {
       this.#pages.length = Math.min(this.#pages.length, Math.ceil(bytes / PAGE_BYTES))
-      if (bytes % PAGE_BYTES > 0)
-        this.#pages[Math.floor(bytes / PAGE_BYTES)]?.fill(0, bytes % PAGE_BYTES)
+      if (bytes % PAGE_BYTES > 0) this.#pages[Math.floor(bytes / PAGE_BYTES)]?.fill(0, bytes % PAGE_BYTES)
     }
     this.#bytes = bytes
   }

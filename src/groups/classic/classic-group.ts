@@ -126,10 +126,7 @@ export class ClassicGroup implements Group {
   }
 
   transitionTo(state: GroupState, nowMs: number): void {
-    assert(
-      FROM[state].includes(this.#state),
-      () => `group ${this.groupId}: ${this.#state} to ${state}`,
-    )
+    assert(FROM[state].includes(this.#state), () => `group ${this.groupId}: ${this.#state} to ${state}`)
     this.#previousState = this.#state
     this.#state = state
     this.stateTimestampMs = nowMs
@@ -246,11 +243,7 @@ export class ClassicGroup implements Group {
 
   update(
     member: ClassicMember,
-    joined: {
-      protocols: readonly GroupProtocol[]
-      rebalanceTimeoutMs: number
-      sessionTimeoutMs: number
-    },
+    joined: { protocols: readonly GroupProtocol[]; rebalanceTimeoutMs: number; sessionTimeoutMs: number },
     answer: ClassicMember['awaitingJoin'],
   ): void {
     this.#countProtocols(member, -1)
@@ -265,11 +258,7 @@ export class ClassicGroup implements Group {
   replaceStatic(
     groupInstanceId: string,
     oldId: string,
-    {
-      memberId: newId,
-      clientId,
-      clientHost,
-    }: Pick<ClassicMember, 'memberId' | 'clientId' | 'clientHost'>,
+    { memberId: newId, clientId, clientHost }: Pick<ClassicMember, 'memberId' | 'clientId' | 'clientHost'>,
   ): ClassicMember {
     const old = this.members.get(oldId)
     assert(old !== undefined, () => `group ${this.groupId} has no member ${oldId}`)
@@ -304,10 +293,7 @@ export class ClassicGroup implements Group {
   setAwaitingJoin(member: ClassicMember, answer: ClassicMember['awaitingJoin']): void {
     if (member.awaitingJoin !== undefined) {
       // The member sent a further request; nobody waits for the earlier one, but it must not stay open for ever.
-      this.answerJoin(member, {
-        ...failedJoin(member.memberId),
-        errorCode: ErrorCode.REBALANCE_IN_PROGRESS,
-      })
+      this.answerJoin(member, { ...failedJoin(member.memberId), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
     }
     member.awaitingJoin = answer
     if (answer !== undefined) this.#awaitingJoins++

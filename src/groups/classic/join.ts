@@ -36,21 +36,14 @@ export class Joins {
   }
 
   /** Resolves when the generation that the member joins is formed. */
-  join(
-    group: ClassicGroup,
-    request: JoinGroupRequest,
-    context: GroupRequestContext,
-  ): Promise<JoinGroupResponse> {
+  join(group: ClassicGroup, request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     return new Promise((answer) => {
       const { sessionTimeoutMs, rebalanceTimeoutMs } = request
       const join: Join = {
         request,
         context,
         // The request's memory is not ours to keep.
-        protocols: request.protocols.map(({ name, metadata }) => ({
-          name,
-          metadata: metadata.slice(),
-        })),
+        protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: metadata.slice() })),
         sessionTimeoutMs,
         // Version 0 has none.
         rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? sessionTimeoutMs : rebalanceTimeoutMs,
@@ -151,12 +144,7 @@ export class Joins {
         if (!group.isLeader(memberId) && member.matches(join.protocols)) {
           return join.answer(joined(group, memberId))
         }
-        return this.#update(
-          group,
-          member,
-          join,
-          'the leader, or a member with changed metadata, rejoined',
-        )
+        return this.#update(group, member, join, 'the leader, or a member with changed metadata, rejoined')
       case 'Empty':
       case 'Dead':
         return this.#fail(join, ErrorCode.UNKNOWN_MEMBER_ID)
@@ -186,9 +174,7 @@ export class Joins {
     this.#rebalancer.touch(group, member)
     // Kafka keeps the assignment even if the topics have changed, and then nobody reads the partitions of a dropped or an added topic.
     const keepsAssignment =
-      group.state === 'Stable' &&
-      group.protocolName === group.selectProtocol() &&
-      !group.differInTopics(old, member)
+      group.state === 'Stable' && group.protocolName === group.selectProtocol() && !group.differInTopics(old, member)
     if (keepsAssignment) {
       void this.#world.persist(group, group.toMetadata()).then((error) => {
         // A generation that was formed meanwhile has answered it, and it goes on under its new id.
@@ -212,12 +198,7 @@ export class Joins {
   }
 
   /** The group goes on without a rebalance: the member must not take itself for a leader that has to assign. */
-  #keptAssignment(
-    group: ClassicGroup,
-    { context }: Join,
-    memberId: string,
-    leaderBefore: string,
-  ): JoinGroupResponse {
+  #keptAssignment(group: ClassicGroup, { context }: Join, memberId: string, leaderBefore: string): JoinGroupResponse {
     if (context.apiVersion >= SKIP_ASSIGNMENT_SINCE) {
       return { ...joined(group, memberId), skipAssignment: group.isLeader(memberId) }
     }
@@ -226,9 +207,6 @@ export class Joins {
 }
 
 export function hasTooLargeProtocols({ protocols }: JoinGroupRequest): boolean {
-  const bytes = protocols.reduce(
-    (sum, { name, metadata }) => sum + name.length + metadata.length,
-    0,
-  )
+  const bytes = protocols.reduce((sum, { name, metadata }) => sum + name.length + metadata.length, 0)
   return bytes > PROTOCOLS_BYTES_MAX
 }

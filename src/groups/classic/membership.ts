@@ -49,11 +49,7 @@ export class Memberships {
     if (protocolType !== null && protocolType !== group.protocolType) {
       return ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     }
-    if (
-      protocolName !== null &&
-      group.protocolName !== null &&
-      protocolName !== group.protocolName
-    ) {
+    if (protocolName !== null && group.protocolName !== null && protocolName !== group.protocolName) {
       return ErrorCode.INCONSISTENT_GROUP_PROTOCOL
     }
     if (group.state === 'PreparingRebalance') return ErrorCode.REBALANCE_IN_PROGRESS

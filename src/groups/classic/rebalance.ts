@@ -48,11 +48,7 @@ export class Rebalancer {
     group.pendingSyncs.clear()
     const initial = group.state === 'Empty'
     group.transitionTo('PreparingRebalance', this.#world.clock.nowMs())
-    this.#world.log.debug('group rebalances', {
-      group: group.groupId,
-      generation: group.generation,
-      reason,
-    })
+    this.#world.log.debug('group rebalances', { group: group.groupId, generation: group.generation, reason })
     if (initial) {
       const delayMs = this.#world.configs()['group.initial.rebalance.delay.ms']
       this.#delayInitial(group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0))
@@ -93,10 +89,10 @@ export class Rebalancer {
     void this.#world.persist(group, group.toMetadata()).then((error) => {
       if (error === ErrorCode.NONE || group.is('Dead')) return
       // Nobody waits for it. The last written generation would be loaded, whose members would expire.
-      this.#world.log.warn(
-        'the state of a consumer group that became empty could not be persisted',
-        { group: group.groupId, error },
-      )
+      this.#world.log.warn('the state of a consumer group that became empty could not be persisted', {
+        group: group.groupId,
+        error,
+      })
     })
   }
 
@@ -109,9 +105,7 @@ export class Rebalancer {
     }
     const { generation } = group
     const timeoutMs = clampMs(group.rebalanceTimeoutMs)
-    group.syncTimer = this.#world.timers.after(timeoutMs, () =>
-      this.#expireSyncs(group, generation),
-    )
+    group.syncTimer = this.#world.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
   }
 
   /** Members that joined but never asked for their assignment are dropped. */
@@ -150,9 +144,7 @@ export class Rebalancer {
 
   #answerSync(group: ClassicGroup, member: ClassicMember, errorCode: ErrorCode): void {
     const named =
-      errorCode === ErrorCode.NONE
-        ? { protocolType: group.protocolType, protocolName: group.protocolName }
-        : {}
+      errorCode === ErrorCode.NONE ? { protocolType: group.protocolType, protocolName: group.protocolName } : {}
     const response = { errorCode, ...named, assignment: member.assignment }
     if (group.answerSync(member, response)) this.touch(group, member)
   }
@@ -189,11 +181,7 @@ export class Rebalancer {
     }
     // Its request waits here; the answer starts a new session.
     if (member.waits) return
-    this.#world.log.info('group member expired', {
-      event: 'group',
-      group: group.groupId,
-      member: member.memberId,
-    })
+    this.#world.log.info('group member expired', { event: 'group', group: group.groupId, member: member.memberId })
     this.removeMember(group, member, 'a member expired')
   }
 

@@ -3,12 +3,7 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
-import {
-  ClassicGroup,
-  CONSUMER_PROTOCOL_TYPE,
-  failedJoin,
-  failedSync,
-} from '../classic/classic-group.ts'
+import { ClassicGroup, CONSUMER_PROTOCOL_TYPE, failedJoin, failedSync } from '../classic/classic-group.ts'
 import { NO_BYTES } from '../classic/classic-member.ts'
 import { hasTooLargeProtocols, MEMBER_ID_REQUIRED_SINCE } from '../classic/join.ts'
 import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
@@ -21,21 +16,11 @@ import type {
   SyncGroupResponse,
 } from '../group-api.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
-import {
-  type ClassicSubscription,
-  decodeEmbedded,
-  encodeClassicAssignment,
-  withTopicIds,
-} from './classic-protocol.ts'
+import { type ClassicSubscription, decodeEmbedded, encodeClassicAssignment, withTopicIds } from './classic-protocol.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import { canDowngrade, downgrade } from './downgrade.ts'
 import { reconcileMember, replaceStaticMember, updateMember } from './members.ts'
-import {
-  type ConsumerMember,
-  NEW_MEMBER,
-  ReconciliationState,
-  sortedTopicNames,
-} from './records.ts'
+import { type ConsumerMember, NEW_MEMBER, ReconciliationState, sortedTopicNames } from './records.ts'
 import { updateTarget } from './target.ts'
 
 const { UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
@@ -51,11 +36,8 @@ export class ClassicMembers implements ClassicProtocol {
     const group = this.#group
     const { host, groupId } = group
     if (group.isEmpty) return this.#joinEmpty(request, context)
-    const memberId =
-      request.memberId || host.classic.newMemberId(request.groupInstanceId ?? context.clientId)
-    const result = await host.write(groupId, (batch) =>
-      this.#join(batch, request, memberId, context),
-    )
+    const memberId = request.memberId || host.classic.newMemberId(request.groupInstanceId ?? context.clientId)
+    const result = await host.write(groupId, (batch) => this.#join(batch, request, memberId, context))
     if (!(result instanceof GroupError)) return result
     return { ...failedJoin(request.memberId), errorCode: result.errorCode }
   }
@@ -102,10 +84,7 @@ export class ClassicMembers implements ClassicProtocol {
   }
 
   /** The group becomes a classic one. Its first generation follows the tombstones in the log, so the join need not wait for them. */
-  async #joinEmpty(
-    request: JoinGroupRequest,
-    context: GroupRequestContext,
-  ): Promise<JoinGroupResponse> {
+  async #joinEmpty(request: JoinGroupRequest, context: GroupRequestContext): Promise<JoinGroupResponse> {
     const { host, groupId } = this.#group
     const classic = new ClassicGroup(groupId)
     const written = host.write(groupId, (batch) => batch.replace(classic))
@@ -205,11 +184,7 @@ export class ClassicMembers implements ClassicProtocol {
     return { errorCode: ErrorCode.NONE, protocolType, protocolName, assignment }
   }
 
-  #memberOf({
-    memberId,
-    groupInstanceId,
-    generationId,
-  }: HeartbeatRequest): ConsumerMember | GroupError {
+  #memberOf({ memberId, groupInstanceId, generationId }: HeartbeatRequest): ConsumerMember | GroupError {
     const error = this.#group.checkMember(memberId, groupInstanceId)
     if (error !== ErrorCode.NONE) return new GroupError(error)
     const member = this.#group.members.get(memberId)!
@@ -233,10 +208,7 @@ function classicMember(
   { clientId, clientHost }: GroupRequestContext,
 ): ConsumerMember {
   // The request's memory is not ours to keep.
-  const supportedProtocols = protocols.map(({ name, metadata }) => ({
-    name,
-    metadata: new Uint8Array(metadata),
-  }))
+  const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
   return {
     ...{ ...NEW_MEMBER, clientId, clientHost },
     instanceId: groupInstanceId,

@@ -9,10 +9,7 @@ import {
   peekVersion,
   type ValueOf,
 } from '../../protocol/message.ts'
-import {
-  consumerProtocolAssignment,
-  consumerProtocolSubscription,
-} from '../../protocol/persisted/consumer-protocol.ts'
+import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import type { GroupMetadataPort } from '../group-api.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 
@@ -24,19 +21,14 @@ export function decodeEmbedded<Value, Input>(
   bytes: Uint8Array,
 ): Value | undefined {
   try {
-    return peekVersion(bytes) < 0
-      ? undefined
-      : decodeVersioned(format, bytes, { newerAs: 'last' }).value
+    return peekVersion(bytes) < 0 ? undefined : decodeVersioned(format, bytes, { newerAs: 'last' }).value
   } catch (error) {
     if (error instanceof ProtocolError) return undefined
     throw error
   }
 }
 
-export function withTopicIds(
-  topics: ClassicSubscription['ownedPartitions'],
-  metadata: GroupMetadataPort,
-): Assignment {
+export function withTopicIds(topics: ClassicSubscription['ownedPartitions'], metadata: GroupMetadataPort): Assignment {
   return topics
     .filter(({ topic }) => metadata.partitionCount(topic) !== undefined)
     .map(({ topic, partitions }) => ({ topicId: metadata.topicId(topic), partitions }))

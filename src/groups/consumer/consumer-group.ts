@@ -153,9 +153,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
   /** Whether an earlier coordinator may have raised the member's epoch to this one without writing it. */
   isUnwrittenEpoch(memberId: string, epoch: number): boolean {
     const isInherited = this.inheritedMembers.has(memberId)
-    return (
-      isInherited && epoch > this.current(memberId).memberEpoch && epoch <= this.assignmentEpoch
-    )
+    return isInherited && epoch > this.current(memberId).memberEpoch && epoch <= this.assignmentEpoch
   }
 
   checkCommit(claim: CommitClaim, offsets: readonly OffsetRecord[]): ErrorCode {
@@ -180,9 +178,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
         .filter((one) => one.epoch <= epoch)
         .map(({ topicId, partition }) => partitionKey(topicId, partition)),
     )
-    const ownsAll = offsets.every(({ entry, partition }) =>
-      owned.has(partitionKey(entry?.topicId ?? '', partition)),
-    )
+    const ownsAll = offsets.every(({ entry, partition }) => owned.has(partitionKey(entry?.topicId ?? '', partition)))
     return ownsAll ? ErrorCode.NONE : stale
   }
 
@@ -190,8 +186,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
     if (epoch < 0 && (memberId === null || memberId === '')) return ErrorCode.NONE
     const member = memberId === null ? undefined : this.members.get(memberId)
     if (memberId === null || member === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
-    const isCurrent =
-      epoch === this.current(memberId).memberEpoch || this.isUnwrittenEpoch(memberId, epoch)
+    const isCurrent = epoch === this.current(memberId).memberEpoch || this.isUnwrittenEpoch(memberId, epoch)
     return isCurrent ? ErrorCode.NONE : staleEpochError(member)
   }
 
@@ -271,9 +266,7 @@ export class ConsumerGroup extends HeartbeatGroup<ConsumerMember, CurrentAssignm
 }
 
 function staleEpochError({ classicMemberMetadata }: ConsumerMember): ErrorCode {
-  return classicMemberMetadata === null
-    ? ErrorCode.STALE_MEMBER_EPOCH
-    : ErrorCode.ILLEGAL_GENERATION
+  return classicMemberMetadata === null ? ErrorCode.STALE_MEMBER_EPOCH : ErrorCode.ILLEGAL_GENERATION
 }
 
 export const CONSUMER_GROUP_KIND: GroupKind = {

@@ -9,18 +9,13 @@ import type { Assignment } from '../heartbeat/assignment.ts'
 import { ConsumerGroup } from './consumer-group.ts'
 import { epochedPartitionsOf, groupedByTopic } from './reconcile.ts'
 
-export type ConsumerGroupDescription = ResponseInputOf<
-  typeof consumerGroupDescribe
->['groups'][number]
+export type ConsumerGroupDescription = ResponseInputOf<typeof consumerGroupDescribe>['groups'][number]
 
 /** KIP-1099. */
 const MEMBER_TYPE = { classic: 0, consumer: 1 }
 
 /** GROUP_ID_NOT_FOUND for a group of another type, on which admin clients try DescribeGroups. */
-export async function describeConsumerGroup(
-  host: GroupHost,
-  groupId: string,
-): Promise<ConsumerGroupDescription> {
+export async function describeConsumerGroup(host: GroupHost, groupId: string): Promise<ConsumerGroupDescription> {
   const result = await host.read(groupId, (group) => {
     if (group instanceof ConsumerGroup) return descriptionOf(group)
     const message = group === undefined ? 'Group not found.' : 'The group is not a consumer group.'
@@ -66,7 +61,5 @@ function descriptionOf(group: ConsumerGroup): ConsumerGroupDescription {
 function ownedPartitions(group: ConsumerGroup, memberId: string): Assignment {
   const { assignedPartitions, partitionsPendingRevocation } = group.current(memberId)
   if (partitionsPendingRevocation.length === 0) return assignedPartitions
-  return groupedByTopic(
-    epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], 0),
-  )
+  return groupedByTopic(epochedPartitionsOf([...assignedPartitions, ...partitionsPendingRevocation], 0))
 }

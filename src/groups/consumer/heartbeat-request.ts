@@ -24,16 +24,14 @@ export function checkHeartbeatRequest(
   const problem = idProblem(request, apiVersion) ?? epochProblem(request) ?? sizeProblem(request)
   if (problem !== undefined) return new GroupError(ErrorCode.INVALID_REQUEST, problem)
   const assignors = configs['group.consumer.assignors']
-  if (request.serverAssignor === null || assignors.includes(request.serverAssignor))
-    return undefined
+  if (request.serverAssignor === null || assignors.includes(request.serverAssignor)) return undefined
   const message = `The assignor is not supported. Set group.remote.assignor to one of: ${assignors.join(', ')}.`
   return new GroupError(ErrorCode.UNSUPPORTED_ASSIGNOR, message)
 }
 
 function idProblem(request: ConsumerHeartbeatRequest, apiVersion: number): string | undefined {
   const { groupId, memberId, instanceId, rackId, memberEpoch } = request
-  const asksForId =
-    memberId === '' && memberEpoch === JOIN_EPOCH && apiVersion < OWN_MEMBER_ID_SINCE
+  const asksForId = memberId === '' && memberEpoch === JOIN_EPOCH && apiVersion < OWN_MEMBER_ID_SINCE
   const ids = { groupId, memberId: asksForId ? null : memberId, instanceId, rackId }
   for (const [name, id] of Object.entries(ids)) {
     if (id === null) continue

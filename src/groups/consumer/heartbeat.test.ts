@@ -60,10 +60,7 @@ test('a batch that the log refuses leaves nothing behind', async () => {
   assert.equal(await rig.member('c').beat(), 'NOT_COORDINATOR')
   assert.equal(await b.beat({ memberEpoch: -1 }), 'NOT_COORDINATOR')
   const after = await rig.described()
-  assert.deepEqual(
-    { ...after, members: new Set(after.members) },
-    { ...before, members: new Set(before.members) },
-  )
+  assert.deepEqual({ ...after, members: new Set(after.members) }, { ...before, members: new Set(before.members) })
   assert.equal(await a.beat(), 'NONE', 'a heartbeat that changes nothing needs no write')
   await rig.time.advance(50_000)
   rig.log.refuseWith = undefined
@@ -96,8 +93,7 @@ test('the previous epoch is accepted after a lost response, and no other', async
   const { a, b } = await pair()
   await b.beat({ memberEpoch: -1 })
   await a.send()
-  const errorOf = async (input: Parameters<RigMember['send']>[0]) =>
-    errorName((await a.send(input)).errorCode)
+  const errorOf = async (input: Parameters<RigMember['send']>[0]) => errorName((await a.send(input)).errorCode)
   assert.equal(await errorOf({ memberEpoch: a.epoch + 2 }), 'FENCED_MEMBER_EPOCH')
   assert.equal(await errorOf({ memberEpoch: a.epoch - 1 }), 'FENCED_MEMBER_EPOCH')
   assert.equal(await errorOf({ topicPartitions: null }), 'FENCED_MEMBER_EPOCH')
@@ -112,10 +108,7 @@ test('a member whose partitions stay costs no write, and keeps its epoch over a 
   assert.deepEqual([rig.log.logEnd.offset, a.epoch], [end, written + 1])
   await rig.failOver()
   assert.deepEqual([await a.commit(0), await a.commit(3)], ['NONE', 'STALE_MEMBER_EPOCH'])
-  assert.equal(
-    errorName((await a.send({ memberEpoch: a.epoch + 1 })).errorCode),
-    'FENCED_MEMBER_EPOCH',
-  )
+  assert.equal(errorName((await a.send({ memberEpoch: a.epoch + 1 })).errorCode), 'FENCED_MEMBER_EPOCH')
   await rig.converge(a, b)
   assert.deepEqual([a.partitions, (await rig.described()).groupState], ['t0 t1', 'Stable'])
 })
@@ -126,21 +119,11 @@ test('an older epoch commits only partitions that the member has owned since (KI
   await b.beat({ memberEpoch: -1 })
   await a.beat()
   const commits = [a.commit(0, old), a.commit(3, old), a.commit(3), a.commit(0, a.epoch + 1)]
-  assert.deepEqual(await Promise.all(commits), [
-    'NONE',
-    'STALE_MEMBER_EPOCH',
-    'NONE',
-    'STALE_MEMBER_EPOCH',
-  ])
+  assert.deepEqual(await Promise.all(commits), ['NONE', 'STALE_MEMBER_EPOCH', 'NONE', 'STALE_MEMBER_EPOCH'])
   assert.equal(await a.commit(0, a.epoch, 8), 'UNSUPPORTED_VERSION')
   assert.equal(await b.commit(3, old), 'UNKNOWN_MEMBER_ID')
   assert.equal(errorName(await rig.commitOne(1)), 'UNKNOWN_MEMBER_ID')
-  const asked = [a.epoch, old].map((memberEpoch) => ({
-    groupId: 'g',
-    memberId: 'a',
-    memberEpoch,
-    topics: null,
-  }))
+  const asked = [a.epoch, old].map((memberEpoch) => ({ groupId: 'g', memberId: 'a', memberEpoch, topics: null }))
   const { groups } = await rig.fetch({ groups: asked })
   assert.deepEqual(
     groups.map(({ errorCode }) => errorName(errorCode)),
@@ -219,10 +202,7 @@ for (const [from, to] of [
       await rig.converge(next, b)
       assert.deepEqual([next.partitions, b.partitions], ['u0', ALL])
       const { assignorName, members } = await rig.described()
-      assert.deepEqual(
-        [assignorName, members.map(({ rackId }) => rackId)],
-        ['uniform', [null, null]],
-      )
+      assert.deepEqual([assignorName, members.map(({ rackId }) => rackId)], ['uniform', [null, null]])
     })
   }
 }
@@ -245,9 +225,7 @@ test('assignments follow topics, subscriptions and the chosen assignor', async (
 })
 
 test('a new member waits a quarter of the assignment interval, and settles at the heartbeat interval', async () => {
-  const rig = await ConsumerRig.open({
-    configs: { 'group.consumer.assignment.interval.ms': '1000' },
-  })
+  const rig = await ConsumerRig.open({ configs: { 'group.consumer.assignment.interval.ms': '1000' } })
   await rig.member('a').beat()
   const b = rig.member('b', { subscribedTopicNames: ['u'] })
   const seen: string[] = []
@@ -286,13 +264,7 @@ test('patterns match whole names that the member may describe, and follow topics
   assert.equal(await resolved(), 'tb0 tc0')
   await a.beat({ memberEpoch: -1 })
   assert.equal(await rig.deleteOffsets({ tb: [0] }), 'tb-0 NONE')
-  for (const pattern of [
-    '(',
-    '(?=t)',
-    '(a{100}b{100}){100}',
-    'x{1000}'.repeat(9),
-    'x'.repeat(9_000),
-  ]) {
+  for (const pattern of ['(', '(?=t)', '(a{100}b{100}){100}', 'x{1000}'.repeat(9), 'x'.repeat(9_000)]) {
     assert.equal(await a.beat({ subscribedTopicRegex: pattern }), 'INVALID_REGULAR_EXPRESSION')
   }
   const names = () => [`${'a'.repeat(248)}!`]
@@ -324,12 +296,7 @@ test('invalid heartbeats are refused, and create no group', async () => {
   assert.equal(await a.beat(), 'COORDINATOR_NOT_AVAILABLE')
   assert.equal(rig.log.logEnd.offset, 0)
   rig.level++
-  const join = {
-    memberId: '',
-    rebalanceTimeoutMs: 1,
-    subscribedTopicNames: [],
-    topicPartitions: [],
-  }
+  const join = { memberId: '', rebalanceTimeoutMs: 1, subscribedTopicNames: [], topicPartitions: [] }
   assert.equal((await rig.beat(join, 0)).memberId?.length, 22)
   assert.equal(await a.beat({ groupId: 'other' }), 'POLICY_VIOLATION')
 })
@@ -349,8 +316,7 @@ test('under churn, lost responses and failovers, no partition has two owners and
       const member = members[below(random, members.length)]!
       const action = below(random, 20)
       if (action === 0) await rig.failOver()
-      else if (action === 1)
-        member.settings.subscribedTopicNames = [['t'], ['u'], ['t', 'u']][below(random, 3)]!
+      else if (action === 1) member.settings.subscribedTopicNames = [['t'], ['u'], ['t', 'u']][below(random, 3)]!
       else if (action < 4 && member.epoch > 0) await member.beat({ memberEpoch: -1 })
       else if (action < 8) await member.send()
       else assert.equal(await member.beat(), 'NONE', `seed ${seed}, step ${step}`)

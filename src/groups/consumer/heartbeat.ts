@@ -153,10 +153,7 @@ function leave(
   } else {
     const current = group.current(memberId)
     // Its successor has owned them for as long as it exists, whatever epoch it starts with.
-    const kept = epochedPartitionsOf(current.assignedPartitions, 0).map((one) => ({
-      ...one,
-      epoch: 0,
-    }))
+    const kept = epochedPartitionsOf(current.assignedPartitions, 0).map((one) => ({ ...one, epoch: 0 }))
     batch.put(group.table, CONSUMER_RECORDS.current, memberId, {
       ...current,
       memberEpoch,

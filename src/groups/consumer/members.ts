@@ -5,12 +5,7 @@ import type { GroupBatch } from '../group-batch.ts'
 import { type Assignment, isSameAssignment } from '../heartbeat/assignment.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import { reconcile } from './reconcile.ts'
-import {
-  CONSUMER_RECORDS,
-  type ConsumerMember,
-  JOIN_EPOCH,
-  ReconciliationState,
-} from './records.ts'
+import { CONSUMER_RECORDS, type ConsumerMember, JOIN_EPOCH, ReconciliationState } from './records.ts'
 
 /** A static member is back: it takes over its predecessor's partitions, without a rebalance (KIP-345). */
 export function replaceStaticMember(
@@ -86,10 +81,7 @@ export function reconcileMember(
 }
 
 /** A target that is up to date has only subscribed topics. */
-function subscriptionTest(
-  group: ConsumerGroup,
-  member: ConsumerMember,
-): (topicId: string) => boolean {
+function subscriptionTest(group: ConsumerGroup, member: ConsumerMember): (topicId: string) => boolean {
   if (group.assignmentEpoch >= group.epoch) return () => true
   const names = new Set(group.topicsOf(member))
   return (topicId) => {
@@ -103,8 +95,7 @@ function isSameSubscription(a: ConsumerMember, b: ConsumerMember): boolean {
   const [names, others] = [a.subscribedTopicNames, b.subscribedTopicNames]
   return (
     (a.subscribedTopicRegex ?? '') === (b.subscribedTopicRegex ?? '') &&
-    (names === others ||
-      (names.length === others.length && names.every((name, i) => name === others[i])))
+    (names === others || (names.length === others.length && names.every((name, i) => name === others[i])))
   )
 }
 

@@ -4,10 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '../../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
-import {
-  consumerProtocolAssignment,
-  consumerProtocolSubscription,
-} from '../../protocol/persisted/consumer-protocol.ts'
+import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { readRecordBatches } from '../../replicated/record-batches.ts'
 import { decodeShardRecord, StoredGroups } from '../stored-groups.ts'
 import { ConsumerRig } from '../testing/consumer-rig.ts'
@@ -29,10 +26,7 @@ async function classicGroup({
   const rig = await ConsumerRig.open({ configs })
   const { memberId } = (await rig.form(rig.enter(owning(...owned))))[0]!
   const assignedPartitions = [{ topic: 't', partitions: assigned }]
-  const assignment = encodeVersioned(consumerProtocolAssignment, 3, {
-    assignedPartitions,
-    userData,
-  })
+  const assignment = encodeVersioned(consumerProtocolAssignment, 3, { assignedPartitions, userData })
   await rig.sync({ memberId, assignments: [{ memberId, assignment }] })
   const rejoin = async (...partitions: number[]) => {
     const { generationId, leader } = await rig.join({ memberId, ...owning(...partitions) })
@@ -43,8 +37,7 @@ async function classicGroup({
   return { rig, memberId, rejoin }
 }
 
-const typeOf = async (rig: ConsumerRig) =>
-  (await rig.list()).groups.map(({ groupType }) => groupType).join()
+const typeOf = async (rig: ConsumerRig) => (await rig.list()).groups.map(({ groupType }) => groupType).join()
 
 test('a classic group is converted and converted back while its member keeps reading', async () => {
   const { rig, memberId, rejoin } = await classicGroup()
@@ -59,10 +52,7 @@ test('a classic group is converted and converted back while its member keeps rea
   assert.equal(a.partitions, '')
   const { generationId } = await rejoin(0, 1)
   await a.beat()
-  assert.deepEqual(
-    [a.partitions, generationId, await rig.heartbeat({ memberId, generationId })],
-    ['t2 t3', a.epoch, 0],
-  )
+  assert.deepEqual([a.partitions, generationId, await rig.heartbeat({ memberId, generationId })], ['t2 t3', a.epoch, 0])
   assert.deepEqual(
     (await rig.described()).members.map(({ memberType }) => memberType),
     [0, 1],
@@ -94,10 +84,7 @@ test('a classic member that does not rejoin in time is removed, although it send
     await rig.heartbeat({ memberId })
     await rig.time.advance(5_000)
   }
-  assert.deepEqual(
-    [errorName(await rig.heartbeat({ memberId })), a.partitions],
-    ['UNKNOWN_MEMBER_ID', 't0 t1 t2 t3'],
-  )
+  assert.deepEqual([errorName(await rig.heartbeat({ memberId })), a.partitions], ['UNKNOWN_MEMBER_ID', 't0 t1 t2 t3'])
 })
 
 test('a static member changes its protocol in both directions without a rebalance', async () => {
@@ -108,10 +95,7 @@ test('a static member changes its protocol in both directions without a rebalanc
   const { memberId, generationId } = await rig.join({ groupInstanceId: 'i', ...owning() })
   const { assignment } = await rig.sync({ memberId, generationId })
   const { assignedPartitions } = decodeVersioned(consumerProtocolAssignment, assignment).value
-  assert.deepEqual(
-    [await typeOf(rig), assignedPartitions[0]?.partitions],
-    ['classic', [0, 1, 2, 3]],
-  )
+  assert.deepEqual([await typeOf(rig), assignedPartitions[0]?.partitions], ['classic', [0, 1, 2, 3]])
   await a.beat()
   assert.deepEqual([await typeOf(rig), a.partitions], ['consumer', 't0 t1 t2 t3'])
 })
@@ -125,10 +109,7 @@ test('a conversion that is not allowed leaves the group as it is; an empty group
     await rig.leave({ members: [{ memberId }] })
     assert.deepEqual([await a.beat(), await typeOf(rig)], ['NONE', 'consumer'])
     const joined = errorName((await rig.join(owning())).errorCode)
-    assert.equal(
-      joined,
-      options === disabled ? 'INCONSISTENT_GROUP_PROTOCOL' : 'MEMBER_ID_REQUIRED',
-    )
+    assert.equal(joined, options === disabled ? 'INCONSISTENT_GROUP_PROTOCOL' : 'MEMBER_ID_REQUIRED')
     await a.beat({ memberEpoch: -1 })
     await rig.form(rig.enter())
     assert.equal(await typeOf(rig), 'classic')
@@ -142,11 +123,7 @@ test('a converted group loads from every compacted form of its log', async () =>
   await rig.converge(rig.member('a'))
   await rejoin(0, 1)
   const { log } = rig
-  const { chunks } = log.read({
-    from: log.logStart,
-    below: log.highWatermark,
-    maxBytes: 1 << 20,
-  })
+  const { chunks } = log.read({ from: log.logStart, below: log.highWatermark, maxBytes: 1 << 20 })
   const records = chunks.flatMap(readRecordBatches).flatMap((batch) => batch.records)
   const keys = records.map(({ key }) => Buffer.from(key!).toString('hex'))
   const load = (cleanedBelow: number, dropsTombstones: boolean) => {
@@ -159,12 +136,7 @@ test('a converted group loads from every compacted form of its log', async () =>
     }
     const group = stored.all.get('g')
     assert.ok(group?.kind === CONSUMER_GROUP_KIND)
-    return new Map(
-      Array.from(group.table.records(), (one) => [
-        `${one.recordType.id} ${one.subject}`,
-        one.value,
-      ]),
-    )
+    return new Map(Array.from(group.table.records(), (one) => [`${one.recordType.id} ${one.subject}`, one.value]))
   }
   const whole = load(0, false)
   for (let below = 1; below <= records.length; below++) {

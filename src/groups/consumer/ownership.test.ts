@@ -34,9 +34,7 @@ test('a member is described with the partitions that it has yet to revoke', asyn
 })
 
 test('no heartbeat interval is below 100 ms, because librdkafka also uses it as a timeout', async () => {
-  const rig = await ConsumerRig.open({
-    configs: { 'group.consumer.assignment.interval.ms': '1000' },
-  })
+  const rig = await ConsumerRig.open({ configs: { 'group.consumer.assignment.interval.ms': '1000' } })
   const [a, b] = [rig.member('a'), rig.member('b')]
   await a.beat()
   await rig.time.advance(240)

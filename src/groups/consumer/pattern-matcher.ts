@@ -35,11 +35,7 @@ export class PatternMatcher {
   }
 
   /** The names that the pattern matches as a whole and that `accept` takes. An invalid pattern matches none. */
-  matching(
-    pattern: string,
-    names: () => Iterable<string>,
-    accept: (name: string) => boolean,
-  ): Promise<string[]> {
+  matching(pattern: string, names: () => Iterable<string>, accept: (name: string) => boolean): Promise<string[]> {
     const match = async (): Promise<string[]> => {
       const compiled = await this.#compile(pattern)
       if (typeof compiled === 'string') return []
@@ -62,8 +58,7 @@ export class PatternMatcher {
   /** Compiled patterns are not kept: each may grow an automaton of several megabytes. */
   async #compile(pattern: string): Promise<re2js.RE2JS | string> {
     const tooLarge = `The pattern is too large: with its repetitions written out, it may have ${PATTERN_SIZE_MAX} characters.`
-    if (pattern.length > PATTERN_SIZE_MAX || expandedSize(pattern) > PATTERN_SIZE_MAX)
-      return tooLarge
+    if (pattern.length > PATTERN_SIZE_MAX || expandedSize(pattern) > PATTERN_SIZE_MAX) return tooLarge
     const library = await (this.#library ??= this.#env.host.compute(() => import('re2js')))
     try {
       const compiled = library.RE2JS.compile(pattern)

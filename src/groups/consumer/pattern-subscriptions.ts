@@ -94,9 +94,7 @@ export class PatternSubscriptions {
     const { host } = group
     const version = host.metadata.topicsVersion()
     const names = (): Iterable<string> => host.metadata.topicNames()
-    const topics = sortedTopicNames(
-      await access.matcher.matching(pattern, names, access.mayDescribe),
-    )
+    const topics = sortedTopicNames(await access.matcher.matching(pattern, names, access.mayDescribe))
     await host.write(group.groupId, (batch) => {
       if (batch.group !== group || this.#resolutions.get(pattern) !== resolution) return
       batch.onAppended(() => (resolution.version = version))

@@ -4,11 +4,7 @@
 // Invariant: a partition is assigned to, or pending revocation by, at most one member.
 
 import { type Assignment, isSameAssignment, lookupOf } from '../heartbeat/assignment.ts'
-import {
-  type CurrentAssignment,
-  type PartitionsWithEpochs,
-  ReconciliationState,
-} from './records.ts'
+import { type CurrentAssignment, type PartitionsWithEpochs, ReconciliationState } from './records.ts'
 
 const { STABLE, UNREVOKED_PARTITIONS, UNRELEASED_PARTITIONS } = ReconciliationState
 
@@ -81,10 +77,7 @@ function nextAssignment(current: CurrentAssignment, input: Reconciliation): Curr
 }
 
 /** Records from before KIP-1251 have no epochs: their partitions count as assigned at `memberEpoch`. */
-export function epochedPartitionsOf(
-  topics: PartitionsWithEpochs,
-  memberEpoch: number,
-): EpochedPartition[] {
+export function epochedPartitionsOf(topics: PartitionsWithEpochs, memberEpoch: number): EpochedPartition[] {
   return topics.flatMap(({ topicId, partitions, assignmentEpochs }) =>
     partitions.map((partition, i) => ({
       topicId,

@@ -7,27 +7,18 @@ import { recordType } from '../heartbeat/record-table.ts'
 
 export const CONSUMER_RECORDS = {
   epoch: recordType(formats.consumerGroupMetadataKey, formats.consumerGroupMetadataValue),
-  member: recordType(
-    formats.consumerGroupMemberMetadataKey,
-    formats.consumerGroupMemberMetadataValue,
-  ),
+  member: recordType(formats.consumerGroupMemberMetadataKey, formats.consumerGroupMemberMetadataValue),
   targetEpoch: recordType(
     formats.consumerGroupTargetAssignmentMetadataKey,
     formats.consumerGroupTargetAssignmentMetadataValue,
   ),
-  target: recordType(
-    formats.consumerGroupTargetAssignmentMemberKey,
-    formats.consumerGroupTargetAssignmentMemberValue,
-  ),
+  target: recordType(formats.consumerGroupTargetAssignmentMemberKey, formats.consumerGroupTargetAssignmentMemberValue),
   current: recordType(
     formats.consumerGroupCurrentMemberAssignmentKey,
     formats.consumerGroupCurrentMemberAssignmentValue,
   ),
   /** The topics that a pattern matched. */
-  pattern: recordType(
-    formats.consumerGroupRegularExpressionKey,
-    formats.consumerGroupRegularExpressionValue,
-  ),
+  pattern: recordType(formats.consumerGroupRegularExpressionKey, formats.consumerGroupRegularExpressionValue),
 } as const
 
 /** A member's subscription and client details. Its topic names are sorted and distinct; without a pattern, the pattern is ''. */

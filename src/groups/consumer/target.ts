@@ -7,10 +7,7 @@ import { assignUniformly } from './assignors/uniform.ts'
 import type { ConsumerGroup } from './consumer-group.ts'
 import type { ConsumerMember } from './records.ts'
 
-const ASSIGNORS: Readonly<Record<string, ServerAssignor>> = {
-  uniform: assignUniformly,
-  range: assignByRange,
-}
+const ASSIGNORS: Readonly<Record<string, ServerAssignor>> = { uniform: assignUniformly, range: assignByRange }
 
 /** A new member reads nothing until the next target assignment, so it waits only this part of the assignment interval. */
 const NEWCOMER_INTERVAL_SHARE = 1 / 4

@@ -2,10 +2,7 @@
 // each keeps its partitions, and its generation becomes its member epoch.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import {
-  consumerProtocolAssignment,
-  consumerProtocolSubscription,
-} from '../../protocol/persisted/consumer-protocol.ts'
+import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
 import { type ClassicMember, NO_BYTES } from '../classic/classic-member.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
@@ -30,11 +27,7 @@ interface Converted {
   readonly assigned: NamedPartitions
 }
 
-export function consumerGroupToJoin(
-  host: GroupHost,
-  batch: GroupBatch,
-  groupId: string,
-): ConsumerGroup | GroupError {
+export function consumerGroupToJoin(host: GroupHost, batch: GroupBatch, groupId: string): ConsumerGroup | GroupError {
   const before = batch.group
   if (before instanceof ConsumerGroup) return before
   if (before !== undefined && !(before instanceof ClassicGroup)) {
@@ -93,12 +86,7 @@ function convertibleMembers(host: GroupHost, classic: ClassicGroup): Converted[]
  * A cooperative member goes on reading what it reported as owned, even if its assignment lacks it or was reset by a rebalance. Such
  * partitions count as pending revocation, so nobody else gets them before the member has joined again.
  */
-function addMembers(
-  group: ConsumerGroup,
-  batch: GroupBatch,
-  members: readonly Converted[],
-  epoch: number,
-): void {
+function addMembers(group: ConsumerGroup, batch: GroupBatch, members: readonly Converted[], epoch: number): void {
   const taken = new Set<string>()
   const take = (topics: NamedPartitions): PartitionsWithEpochs =>
     groupedByTopic(

@@ -25,10 +25,7 @@ export interface GroupKind {
 export interface HeartbeatRecordTypes<Member, Current> {
   readonly epoch: RecordType<{ readonly epoch: number; readonly metadataHash: number }>
   readonly member: RecordType<Member>
-  readonly targetEpoch: RecordType<{
-    readonly assignmentEpoch: number
-    readonly assignmentTimestamp: number
-  }>
+  readonly targetEpoch: RecordType<{ readonly assignmentEpoch: number; readonly assignmentTimestamp: number }>
   readonly target: RecordType<{ readonly topicPartitions: Assignment }>
   /** A member's epoch and current assignment. */
   readonly current: RecordType<Current>

@@ -46,11 +46,7 @@ export function recordType<Key, KeyInput, Value extends Input, Input>(
 }
 
 /** `before` or `after` is undefined where the key had, or has, no value. */
-export type Watcher<Value> = (
-  subject: string,
-  before: Value | undefined,
-  after: Value | undefined,
-) => void
+export type Watcher<Value> = (subject: string, before: Value | undefined, after: Value | undefined) => void
 
 const NO_VALUES: ReadonlyMap<string, never> = new Map<string, never>()
 

@@ -10,10 +10,7 @@ import { SHARE_ASSIGNOR_NAME } from './simple-assignor.ts'
 
 export type DescribedShareGroup = ResponseInputOf<typeof shareGroupDescribe>['groups'][number]
 
-export function describeShareGroup(
-  host: GroupHost,
-  groupId: string,
-): Promise<DescribedShareGroup | GroupError> {
+export function describeShareGroup(host: GroupHost, groupId: string): Promise<DescribedShareGroup | GroupError> {
   return host.read(groupId, (found) => {
     const group = asShareGroup(groupId, found)
     if (group instanceof GroupError) return group
@@ -23,12 +20,7 @@ export function describeShareGroup(
         const topicName = host.metadata.topicName(topic.topicId)
         return topicName === undefined ? [] : [{ ...topic, topicName }]
       })
-      return {
-        ...member,
-        memberId,
-        memberEpoch: current?.memberEpoch ?? 0,
-        assignment: { topicPartitions },
-      }
+      return { ...member, memberId, memberEpoch: current?.memberEpoch ?? 0, assignment: { topicPartitions } }
     })
     return {
       ...{ errorCode: ErrorCode.NONE, groupId, members },

@@ -72,9 +72,7 @@ export function heartbeatShareGroup(
   const { groupId, memberId, memberEpoch } = request
   return host.write(groupId, (batch) => {
     const group =
-      memberEpoch === JOIN_EPOCH
-        ? ensureShareGroup(host, groupId, batch)
-        : asShareGroup(groupId, batch.group)
+      memberEpoch === JOIN_EPOCH ? ensureShareGroup(host, groupId, batch) : asShareGroup(groupId, batch.group)
     if (group instanceof GroupError) return group
     const refusal = memberRefusal(group, request)
     if (refusal !== undefined) return refusal
@@ -84,10 +82,7 @@ export function heartbeatShareGroup(
   })
 }
 
-function memberRefusal(
-  group: ShareGroup,
-  { memberId, memberEpoch }: ShareHeartbeatRequest,
-): GroupError | undefined {
+function memberRefusal(group: ShareGroup, { memberId, memberEpoch }: ShareHeartbeatRequest): GroupError | undefined {
   if (!group.members.has(memberId)) {
     if (memberEpoch !== JOIN_EPOCH) {
       return new GroupError(ErrorCode.UNKNOWN_MEMBER_ID, `Member ${memberId} is not in the group.`)
@@ -121,8 +116,7 @@ function stay(
   const isDue = group.assignmentDelayMs(configs['share.assignment.interval.ms']) === 0
   // An assignment of nothing would only delay the first real one by an assignment interval.
   const isFirstPending =
-    group.statePartitions.initializedTopics.length === 0 &&
-    group.keeper.progressExpectedInMs !== undefined
+    group.statePartitions.initializedTopics.length === 0 && group.keeper.progressExpectedInMs !== undefined
   if (group.assignmentEpoch < group.epoch && isDue && !isFirstPending) group.assign(batch)
   const before = group.current(memberId) ?? NOT_ASSIGNED
   const after =
@@ -166,8 +160,7 @@ function updateMember(
   const known = before?.subscribedTopicNames ?? []
   const topics = asked === null ? known : [...new Set(asked)].toSorted()
   const isSameSubscription =
-    topics === known ||
-    (topics.length === known.length && topics.every((name, i) => name === known[i]))
+    topics === known || (topics.length === known.length && topics.every((name, i) => name === known[i]))
   const after: ShareMember = {
     clientId,
     clientHost,
@@ -176,11 +169,8 @@ function updateMember(
     subscribedTopicNames: topics,
   }
   const isSameClient =
-    before?.clientId === clientId &&
-    before.clientHost === clientHost &&
-    before.rackId === after.rackId
-  if (!isSameSubscription || !isSameClient)
-    batch.put(group.table, SHARE_RECORD_TYPES.member, memberId, after)
+    before?.clientId === clientId && before.clientHost === clientHost && before.rackId === after.rackId
+  if (!isSameSubscription || !isSameClient) batch.put(group.table, SHARE_RECORD_TYPES.member, memberId, after)
   return before === undefined || !isSameSubscription
 }
 
@@ -199,8 +189,7 @@ function moveToTarget(
     return name === undefined || subscribed.has(name)
   })
   const memberEpoch = group.assignmentEpoch
-  const previousMemberEpoch =
-    memberEpoch === before.memberEpoch ? before.previousMemberEpoch : before.memberEpoch
+  const previousMemberEpoch = memberEpoch === before.memberEpoch ? before.previousMemberEpoch : before.memberEpoch
   const after = { ...before, memberEpoch, previousMemberEpoch, assignedPartitions }
   batch.put(group.table, SHARE_RECORD_TYPES.current, memberId, after)
   return after

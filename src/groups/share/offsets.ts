@@ -23,8 +23,7 @@ export async function alterShareOffsets(
   topics: readonly TopicStartOffsets[],
   { isOfRestore }: { readonly isOfRestore: boolean },
 ): Promise<TopicErrors | GroupError> {
-  const refusalOf = (group: ShareGroup): GroupError | undefined =>
-    isOfRestore ? undefined : nonEmpty(group)
+  const refusalOf = (group: ShareGroup): GroupError | undefined => (isOfRestore ? undefined : nonEmpty(group))
   const group = await host.write(groupId, (batch) => {
     const isNew = batch.group === undefined
     if (isNew && topics.length === 0) return undefined
@@ -38,11 +37,8 @@ export async function alterShareOffsets(
   const offsets = new Map(topics.map(({ topicId, startOffsets }) => [topicId, startOffsets]))
   return group.keeper.run(async () => {
     // An unfinished deletion would otherwise remove the new offsets when it is resumed.
-    const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) =>
-      offsets.has(topicId),
-    )
-    const error =
-      deleting.length > 0 ? firstStateError(await deleteState(group, deleting)) : undefined
+    const deleting = group.statePartitions.deletingTopics.filter(({ topicId }) => offsets.has(topicId))
+    const error = deleting.length > 0 ? firstStateError(await deleteState(group, deleting)) : undefined
     if (error !== undefined) return error
     return initializeState(group, {
       topics: topics.map(({ topicId, topicName, startOffsets }) => ({
@@ -70,10 +66,7 @@ export async function deleteShareOffsets(
     const deleted = topics.filter(({ topicId }) => known.has(topicId))
     const errors = await deleteState(group, deleted, () => nonEmpty(group))
     if (errors instanceof GroupError) return errors
-    const none = new GroupError(
-      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
-      'The group has no offsets for this topic.',
-    )
+    const none = new GroupError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, 'The group has no offsets for this topic.')
     const unknown = topics.filter(({ topicId }) => !known.has(topicId))
     return new Map([...errors, ...unknown.map(({ topicId }) => [topicId, none] as const)])
   })
@@ -81,8 +74,5 @@ export async function deleteShareOffsets(
 
 function nonEmpty(group: ShareGroup): GroupError | undefined {
   if (group.isEmpty) return undefined
-  return new GroupError(
-    ErrorCode.NON_EMPTY_GROUP,
-    'The group has members. Stop its consumers first.',
-  )
+  return new GroupError(ErrorCode.NON_EMPTY_GROUP, 'The group has members. Stop its consumers first.')
 }

@@ -23,14 +23,8 @@ export type ShareMemberAssignment = ValueOf<typeof shareGroupCurrentMemberAssign
 export const SHARE_RECORD_TYPES = {
   member: recordType(shareGroupMemberMetadataKey, shareGroupMemberMetadataValue),
   epoch: recordType(shareGroupMetadataKey, shareGroupMetadataValue),
-  targetEpoch: recordType(
-    shareGroupTargetAssignmentMetadataKey,
-    shareGroupTargetAssignmentMetadataValue,
-  ),
+  targetEpoch: recordType(shareGroupTargetAssignmentMetadataKey, shareGroupTargetAssignmentMetadataValue),
   target: recordType(shareGroupTargetAssignmentMemberKey, shareGroupTargetAssignmentMemberValue),
   current: recordType(shareGroupCurrentMemberAssignmentKey, shareGroupCurrentMemberAssignmentValue),
-  statePartitions: recordType(
-    shareGroupStatePartitionMetadataKey,
-    shareGroupStatePartitionMetadataValue,
-  ),
+  statePartitions: recordType(shareGroupStatePartitionMetadataKey, shareGroupStatePartitionMetadataValue),
 }

@@ -79,13 +79,7 @@ test('wrong epochs, too many members and other types of group are refused', asyn
 })
 
 test('malformed heartbeats', () => {
-  const valid = {
-    groupId: 'g',
-    memberId: 'm',
-    memberEpoch: 0,
-    rackId: null,
-    subscribedTopicNames: ['t'],
-  }
+  const valid = { groupId: 'g', memberId: 'm', memberEpoch: 0, rackId: null, subscribedTopicNames: ['t'] }
   assert.equal(shareHeartbeatProblem(valid, 1), undefined)
   for (const change of [
     { groupId: ' ' },
@@ -221,9 +215,7 @@ test("a deposed coordinator's late call spares a later group of the same id", as
     for (let i = 0; i < 3; i++) await first.alter('t', [5, 6, 7, 8])
     const release = first.port.hold()
     const { host } = first.rig.coordinator.route('g').shard!
-    const topics = [
-      { topicName: 't', topicId: first.rig.idOf('t'), startOffsets: new Map([[0, 9]]) },
-    ]
+    const topics = [{ topicName: 't', topicId: first.rig.idOf('t'), startOffsets: new Map([[0, 9]]) }]
     const lateCall =
       late === 'reset'
         ? alterShareOffsets(host, 'g', topics, { isOfRestore: false })

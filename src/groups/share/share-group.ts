@@ -11,12 +11,7 @@ import { type GroupKind, HeartbeatGroup } from '../heartbeat/heartbeat-group.ts'
 import { SHARE_RECORD_TYPES, type ShareMember, type ShareMemberAssignment } from './records.ts'
 import { assignShares } from './simple-assignor.ts'
 import { firstStateError, StateKeeper } from './state-keeper.ts'
-import {
-  assertDisjoint,
-  NO_STATE_PARTITIONS,
-  type StatePartitions,
-  topicsWithState,
-} from './state-partitions.ts'
+import { assertDisjoint, NO_STATE_PARTITIONS, type StatePartitions, topicsWithState } from './state-partitions.ts'
 import { deleteState } from './state-steps.ts'
 
 export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignment> {
@@ -90,9 +85,7 @@ export class ShareGroup extends HeartbeatGroup<ShareMember, ShareMemberAssignmen
   async prepareDeletion(): Promise<ErrorCode> {
     this.#deletions++
     try {
-      const outcome = await this.keeper.run(() =>
-        deleteState(this, topicsWithState(this.statePartitions)),
-      )
+      const outcome = await this.keeper.run(() => deleteState(this, topicsWithState(this.statePartitions)))
       return firstStateError(outcome)?.errorCode ?? ErrorCode.NONE
     } finally {
       this.#deletions--
@@ -139,11 +132,7 @@ export function asShareGroup(groupId: string, group: Group | undefined): ShareGr
 }
 
 /** Creates the group if the id is free. The caller must write its epoch. */
-export function ensureShareGroup(
-  host: GroupHost,
-  groupId: string,
-  batch: GroupBatch,
-): ShareGroup | GroupError {
+export function ensureShareGroup(host: GroupHost, groupId: string, batch: GroupBatch): ShareGroup | GroupError {
   if (batch.group === undefined) batch.replace(new ShareGroup(host, groupId))
   return asShareGroup(groupId, batch.group)
 }

@@ -28,9 +28,7 @@ test('partitions have equally many members, and members equally many partitions,
       last = assignShares(members(ids, last), topics)
       const sizes = Array.from(last.values(), partitionCountOf)
       assert.ok(Math.min(...sizes) >= 1 && Math.max(...sizes) - Math.min(...sizes) <= 1)
-      const held = [...last.values()]
-        .flat()
-        .flatMap((one) => one.partitions.map((p) => `${one.topicId}-${p}`))
+      const held = [...last.values()].flat().flatMap((one) => one.partitions.map((p) => `${one.topicId}-${p}`))
       const holders = Map.groupBy(held, (key) => key)
       assert.equal(holders.size, count)
       for (const { length } of holders.values()) assert.equal(length, Math.ceil(ids.length / count))

@@ -42,10 +42,7 @@ export function assignShares(
   return new Map(Array.from(assigned, ([{ memberId }, slots]) => [memberId, byTopic(slots)]))
 }
 
-function poolsOf(
-  members: readonly AssignableShareMember[],
-  topics: readonly NamedPartitions[],
-): Iterable<Pool> {
+function poolsOf(members: readonly AssignableShareMember[], topics: readonly NamedPartitions[]): Iterable<Pool> {
   const subscribers = new Map(topics.map(({ topicName }) => [topicName, new Array<number>()]))
   for (const [index, { subscribedTopicNames }] of members.entries()) {
     for (const name of new Set(subscribedTopicNames)) subscribers.get(name)?.push(index)

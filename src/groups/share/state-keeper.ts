@@ -17,13 +17,7 @@ import {
   unitePartitions,
   withoutTopics,
 } from './state-partitions.ts'
-import {
-  deleteState,
-  initializeState,
-  type TopicErrors,
-  wholeTopic,
-  writeToGroup,
-} from './state-steps.ts'
+import { deleteState, initializeState, type TopicErrors, wholeTopic, writeToGroup } from './state-steps.ts'
 
 const RETRY_MS_MIN = 200
 const RETRY_MS_MAX = 10_000
@@ -126,10 +120,7 @@ export class StateKeeper {
       if (error instanceof GroupError) return error
     }
     const { deletingTopics } = group.statePartitions
-    const deletion =
-      deletingTopics.length > 0
-        ? firstStateError(await deleteState(group, deletingTopics))
-        : undefined
+    const deletion = deletingTopics.length > 0 ? firstStateError(await deleteState(group, deletingTopics)) : undefined
     const deleting = new Set(group.statePartitions.deletingTopics.map(({ topicId }) => topicId))
     const topics = this.#uninitialized().filter(({ topicId }) => !deleting.has(topicId))
     if (topics.length === 0) return deletion
@@ -165,9 +156,7 @@ export class StateKeeper {
   /** Only current metadata proves that a topic was deleted. */
   #deletedTopics(): NamedTopic[] {
     const { host, statePartitions } = this.#group
-    return topicsWithState(statePartitions).filter(
-      ({ topicId }) => host.metadata.topicName(topicId) === undefined,
-    )
+    return topicsWithState(statePartitions).filter(({ topicId }) => host.metadata.topicName(topicId) === undefined)
   }
 }
 

@@ -28,25 +28,17 @@ export function assertDisjoint(state: StatePartitions): void {
   )
   assert(!isTwice, 'a share partition is both initializing and initialized')
   const deleting = new Set(state.deletingTopics.map(({ topicId }) => topicId))
-  const isInUse = [...state.initializingTopics, ...state.initializedTopics].some(({ topicId }) =>
-    deleting.has(topicId),
-  )
+  const isInUse = [...state.initializingTopics, ...state.initializedTopics].some(({ topicId }) => deleting.has(topicId))
   assert(!isInUse, 'a topic whose share state is being deleted is in use')
 }
 
 /** Partitions that are initialized stay so: a reset replaces their state in one step. */
-export function withInitializing(
-  state: StatePartitions,
-  topics: readonly NamedPartitions[],
-): StatePartitions {
+export function withInitializing(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
   const added = subtractPartitions(topics, state.initializedTopics)
   return { ...state, initializingTopics: unitePartitions(state.initializingTopics, added) }
 }
 
-export function withInitialized(
-  state: StatePartitions,
-  topics: readonly NamedPartitions[],
-): StatePartitions {
+export function withInitialized(state: StatePartitions, topics: readonly NamedPartitions[]): StatePartitions {
   return {
     ...state,
     initializingTopics: subtractPartitions(state.initializingTopics, topics),
@@ -54,19 +46,13 @@ export function withInitialized(
   }
 }
 
-export function withDeleting(
-  state: StatePartitions,
-  topics: readonly NamedTopic[],
-): StatePartitions {
+export function withDeleting(state: StatePartitions, topics: readonly NamedTopic[]): StatePartitions {
   const rest = withoutTopics(state, topics)
   const added = new Map(topics.map(({ topicId, topicName }) => [topicId, { topicId, topicName }]))
   return { ...rest, deletingTopics: [...rest.deletingTopics, ...added.values()] }
 }
 
-export function withoutTopics(
-  state: StatePartitions,
-  topics: readonly NamedTopic[],
-): StatePartitions {
+export function withoutTopics(state: StatePartitions, topics: readonly NamedTopic[]): StatePartitions {
   const ids = new Set(topics.map(({ topicId }) => topicId))
   const stays = ({ topicId }: NamedTopic): boolean => !ids.has(topicId)
   return {
@@ -81,10 +67,7 @@ export function topicsWithState(state: StatePartitions): NamedTopic[] {
   return [...state.initializingTopics, ...state.initializedTopics, ...state.deletingTopics]
 }
 
-export function unitePartitions(
-  a: readonly NamedPartitions[],
-  b: readonly NamedPartitions[],
-): NamedPartitions[] {
+export function unitePartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
   const united = new Map(a.map((topic) => [topic.topicId, topic]))
   for (const { topicId, topicName, partitions } of b) {
     const all = new Set([...(united.get(topicId)?.partitions ?? []), ...partitions])
@@ -94,10 +77,7 @@ export function unitePartitions(
 }
 
 /** Leaves out the topics of which no partition remains. */
-export function subtractPartitions(
-  a: readonly NamedPartitions[],
-  b: readonly NamedPartitions[],
-): NamedPartitions[] {
+export function subtractPartitions(a: readonly NamedPartitions[], b: readonly NamedPartitions[]): NamedPartitions[] {
   const removed = new Map(b.map(({ topicId, partitions }) => [topicId, partitions]))
   return a.flatMap(({ topicId, topicName, partitions: all }) => {
     const gone = new Set(removed.get(topicId))

@@ -6,11 +6,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type {
-  ShareStatePort,
-  ShareStateResult,
-  ShareTopicPartition,
-} from '../../protocol/share-state-port.ts'
+import type { ShareStatePort, ShareStateResult, ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { type GroupBatch, GroupError } from '../group-batch.ts'
 import { lookupOf } from '../heartbeat/assignment.ts'
 import type { ShareGroup } from './share-group.ts'
@@ -82,15 +78,13 @@ export async function deleteState(
     const name = group.host.metadata.topicName(topicId)
     return name === undefined ? [] : wholeTopic(group, name)
   })
-  const summaries =
-    existing.length === 0 ? [] : await port.summarize(group.groupId, partitionsOf(existing))
+  const summaries = existing.length === 0 ? [] : await port.summarize(group.groupId, partitionsOf(existing))
   const errors = errorsOf(summaries)
   const topics = wanted.filter(({ topicId }) => !errors.has(topicId))
   const stateEpoch = await writeToGroup(group, (batch) => {
     const refused = refusal?.()
     if (refused !== undefined) return refused
-    if (topics.length > 0)
-      group.setStatePartitions(batch, withDeleting(group.statePartitions, topics))
+    if (topics.length > 0) group.setStatePartitions(batch, withDeleting(group.statePartitions, topics))
     return group.epoch
   })
   if (stateEpoch instanceof GroupError) return stateEpoch
@@ -133,18 +127,13 @@ function portOf({ host }: ShareGroup): ShareStatePort {
 }
 
 function partitionsOf(topics: readonly NamedPartitions[]): ShareTopicPartition[] {
-  return topics.flatMap(({ topicId, partitions }) =>
-    partitions.map((partition) => ({ topicId, partition })),
-  )
+  return topics.flatMap(({ topicId, partitions }) => partitions.map((partition) => ({ topicId, partition })))
 }
 
 function errorsOf(results: readonly ShareStateResult[]): Map<string, GroupError> {
   return new Map(
     results
       .filter(({ errorCode }) => errorCode !== ErrorCode.NONE)
-      .map(({ topicId, errorCode, errorMessage }) => [
-        topicId,
-        new GroupError(errorCode, errorMessage),
-      ]),
+      .map(({ topicId, errorCode, errorMessage }) => [topicId, new GroupError(errorCode, errorMessage)]),
   )
 }

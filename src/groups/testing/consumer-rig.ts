@@ -75,8 +75,7 @@ export class RigMember {
 
   /** Such as `t0 t1`. */
   get partitions(): string {
-    const nameOf = (id: string) =>
-      [...this.#rig.topics.keys()].find((t) => this.#rig.idOf(t) === id)
+    const nameOf = (id: string) => [...this.#rig.topics.keys()].find((t) => this.#rig.idOf(t) === id)
     return this.owned
       .flatMap(({ topicId, partitions }) => partitions.map((one) => `${nameOf(topicId)}${one}`))
       .toSorted()
@@ -108,10 +107,7 @@ export class RigMember {
   async commit(partitionIndex: number, epoch = this.epoch, version = 9): Promise<string> {
     const partitions = [{ partitionIndex, committedOffset: 7, committedMetadata: null }]
     const claim = { memberId: this.settings.memberId!, generationIdOrMemberEpoch: epoch }
-    const { topics } = await this.#rig.commit(
-      { ...claim, topics: [{ name: 't', partitions }] },
-      version,
-    )
+    const { topics } = await this.#rig.commit({ ...claim, topics: [{ name: 't', partitions }] }, version)
     return errorName(topics[0]!.partitions[0]!.errorCode)
   }
 }

@@ -25,13 +25,7 @@ import type { GroupMetadataPort, GroupRequestContext } from '../group-api.ts'
 import { GroupCoordinator } from '../group-coordinator.ts'
 
 const nothing = (): void => {}
-const silent: Logger = {
-  debug: nothing,
-  info: nothing,
-  warn: nothing,
-  error: nothing,
-  child: () => silent,
-}
+const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing, child: () => silent }
 
 interface Pair<Request, RequestInput, Response, ResponseInput> {
   readonly request: MessageFormat<Request, RequestInput>
@@ -93,12 +87,10 @@ export class GroupRig {
       shareState: options.shareState,
       metadata: {
         ...this.#metadata(),
-        groupConfigs: () =>
-          resolveGroupConfigs({ staticBroker, group: this.groupConfigs }, configs),
+        groupConfigs: () => resolveGroupConfigs({ staticBroker, group: this.groupConfigs }, configs),
       },
     })
-    for (const [partition, log] of this.logs.entries())
-      this.coordinator.addPartition(partition, log)
+    for (const [partition, log] of this.logs.entries()) this.coordinator.addPartition(partition, log)
   }
 
   get log(): ReplicatedLogDouble {
@@ -229,10 +221,7 @@ export class GroupRig {
   }
 
   /** Of one group and some partitions of each topic; the answer as text, such as `t-0 NONE`. */
-  async deleteOffsets(
-    partitions: Readonly<Record<string, readonly number[]>>,
-    groupId = 'g',
-  ): Promise<string> {
+  async deleteOffsets(partitions: Readonly<Record<string, readonly number[]>>, groupId = 'g'): Promise<string> {
     const topics = Object.entries(partitions).map(([name, indexes]) => ({
       name,
       partitions: indexes.map((partitionIndex) => ({ partitionIndex })),
@@ -243,8 +232,7 @@ export class GroupRig {
     return answer.topics
       .flatMap((topic) =>
         topic.partitions.map(
-          ({ partitionIndex, errorCode }) =>
-            `${topic.name}-${partitionIndex} ${errorName(errorCode)}`,
+          ({ partitionIndex, errorCode }) => `${topic.name}-${partitionIndex} ${errorName(errorCode)}`,
         ),
       )
       .join(', ')

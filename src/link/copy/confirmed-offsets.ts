@@ -25,11 +25,7 @@ export class ConfirmedOffsets {
   ): CommittedOfGroup[] {
     const all = committed.flatMap(({ group, topics }) =>
       topics.flatMap(({ name: topic, partitions: some }) =>
-        some.map((offset) => ({
-          group,
-          offset,
-          key: keyOf({ topic, partition: offset.partition }),
-        })),
+        some.map((offset) => ({ group, offset, key: keyOf({ topic, partition: offset.partition }) })),
       ),
     )
     const byPartition = Map.groupBy(all, ({ key }) => key)
@@ -44,10 +40,7 @@ export class ConfirmedOffsets {
 
   /** When the oldest of these partitions' confirmed offsets were read; -Infinity: one of them has none yet. */
   asOfMs(partitions: readonly PartitionCopy[]): number {
-    return partitions.reduce(
-      (min, copy) => Math.min(min, this.#confirmed.get(copy)?.readMs ?? -Infinity),
-      Infinity,
-    )
+    return partitions.reduce((min, copy) => Math.min(min, this.#confirmed.get(copy)?.readMs ?? -Infinity), Infinity)
   }
 
   #advance(copy: PartitionCopy, fresh: Reading): Reading | undefined {

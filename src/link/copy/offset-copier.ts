@@ -154,11 +154,7 @@ export class OffsetCopier {
     const clamped = offsets.map((one) => ({ ...one, offset: this.clamp(one.offset, one.copy) }))
     let due = clamped.filter(({ copy, offset, metadata }) => {
       const written = group.written.get(copy)
-      return (
-        written?.offset !== offset ||
-        written.metadata !== metadata ||
-        atMs - written.atMs > REWRITE_MS
-      )
+      return written?.offset !== offset || written.metadata !== metadata || atMs - written.atMs > REWRITE_MS
     })
     try {
       if (of.isShareGroup && due.length > 0) {
@@ -179,10 +175,8 @@ export class OffsetCopier {
           else if (code !== ErrorCode.FENCED_STATE_EPOCH) errors.add(code)
         }
       }
-      const hasMembers =
-        errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
-      group.isBehind =
-        hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due, timeoutMs)))
+      const hasMembers = errors.has(ErrorCode.UNKNOWN_MEMBER_ID) || errors.has(ErrorCode.NON_EMPTY_GROUP)
+      group.isBehind = hasMembers && (of.isShareGroup || (await this.#isBehind(of.group, group, due, timeoutMs)))
     } catch (error) {
       if (!isOperatingError(error)) throw error
       if (error instanceof KafkaError && !error.retriable) errors.add(error.code)
@@ -213,8 +207,7 @@ export class OffsetCopier {
       const found = await coordinator.call({ timeoutMs }, (to) => shareOffsetsAt(to, groupId))
       return new Map(found.map((one) => [keyOf(one), one.startOffset]))
     } catch (error) {
-      if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND)
-        return new Map()
+      if (error instanceof KafkaError && error.code === ErrorCode.GROUP_ID_NOT_FOUND) return new Map()
       throw error
     }
   }
@@ -230,19 +223,12 @@ export class OffsetCopier {
       const { topicId, generation } = owner.link
       return { topicId, generation, partition, offset, metadata }
     })
-    return coordinator.call(
-      { timeoutMs, isCancelled: () => this.#isClosed },
-      async (connection) => {
-        const { results } = await connection.request(commitLinkedOffsets, () => ({
-          groupId,
-          isShareGroup,
-          offsets,
-        }))
-        const codes = results.map(({ errorCode }) => errorCode)
-        const transient = codes.find((code) => isRetriable(code))
-        if (transient !== undefined) throw new KafkaError(transient, `offsets of group ${groupId}`)
-        return codes
-      },
-    )
+    return coordinator.call({ timeoutMs, isCancelled: () => this.#isClosed }, async (connection) => {
+      const { results } = await connection.request(commitLinkedOffsets, () => ({ groupId, isShareGroup, offsets }))
+      const codes = results.map(({ errorCode }) => errorCode)
+      const transient = codes.find((code) => isRetriable(code))
+      if (transient !== undefined) throw new KafkaError(transient, `offsets of group ${groupId}`)
+      return codes
+    })
   }
 }

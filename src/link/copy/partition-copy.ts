@@ -4,12 +4,7 @@ import type { Followed } from '../../backup/node-reader.ts'
 import { assert } from '../../base/assert.ts'
 import { Level } from '../../base/format-level.ts'
 import { cutToLength } from '../../base/link-report.ts'
-import {
-  isStoppedForGood,
-  type PartitionLink,
-  STOP_REASON_LENGTH_MAX,
-  WAITING,
-} from '../../base/topic-link.ts'
+import { isStoppedForGood, type PartitionLink, STOP_REASON_LENGTH_MAX, WAITING } from '../../base/topic-link.ts'
 import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
 import { withClampedMaxTimestamp } from '../../records/copied-batches.ts'
 import type { CutBatches } from '../../restore/batch-cut.ts'
@@ -72,11 +67,7 @@ export class PartitionCopy implements Followed, Sendable {
   /** A stopped partition still writes what it has read. */
   get isReady(): boolean {
     if (this.owner.isDropped || this.owner.clock.monotonicMs() < this.retryAtMs) return false
-    return (
-      !this.isOpen ||
-      this.queue.isReady ||
-      this.#logStart < Math.min(this.sourceLogStart, this.queue.end)
-    )
+    return !this.isOpen || this.queue.isReady || this.#logStart < Math.min(this.sourceLogStart, this.queue.end)
   }
 
   /** Why it is not being copied, if that may pass. */
@@ -86,9 +77,7 @@ export class PartitionCopy implements Followed, Sendable {
 
   get state(): PartitionLink {
     const { delay } = this
-    const stopped =
-      this.#stopped ??
-      (delay === undefined ? null : cutToLength(WAITING + delay, STOP_REASON_LENGTH_MAX))
+    const stopped = this.#stopped ?? (delay === undefined ? null : cutToLength(WAITING + delay, STOP_REASON_LENGTH_MAX))
     if (!this.isOpen) return { ...this.#before, stopped }
     const { end, epochsToStore: epochs, anchor } = this.queue
     const isKnown = this.confirmedMs > -Infinity
@@ -124,8 +113,7 @@ export class PartitionCopy implements Followed, Sendable {
     const { cursor, owner } = this
     const nowMs = owner.clock.monotonicMs()
     assert(this.isOpen && !this.isStopped, 'a link reads a partition that it must not copy')
-    cursor.isOverdue =
-      nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs) > owner.deleteRetentionMs
+    cursor.isOverdue = nowMs - Math.max(this.copiedUpToMs, owner.behindSinceMs) > owner.deleteRetentionMs
     const isConfirmed = cursor.take(fetched, nowMs)
     this.#failingSinceMs = undefined
     if (isConfirmed && cursor.problem === undefined) this.#confirm(askedMs)
@@ -153,10 +141,7 @@ export class PartitionCopy implements Followed, Sendable {
   }
 
   /** The destination's log has these bounds. Returns what has left the queue. */
-  commit(log: { readonly logStart: number; readonly end: number }): {
-    bytes: number
-    records: number
-  } {
+  commit(log: { readonly logStart: number; readonly end: number }): { bytes: number; records: number } {
     const done = this.queue.commit(log.end)
     this.#logStart = log.logStart
     this.#passGoals()

@@ -38,8 +38,7 @@ export class PartitionHealth {
   /** Whether its last write failed, or could not be sent. */
   isWriteFailing(partition: PartitionCopy, nowMs: number): boolean {
     const leader = this.#clusters.destination.leaderOf(partition.topic, partition.partition)
-    if (partition.isReady && leader === undefined)
-      this.refused(partition, 'it has no leader', nowMs)
+    if (partition.isReady && leader === undefined) this.refused(partition, 'it has no leader', nowMs)
     return this.#writeFailures.has(partition)
   }
 
@@ -49,10 +48,7 @@ export class PartitionHealth {
     return `this cluster does not take its records (${failure.reason})`
   }
 
-  whyUnreadable(
-    partition: PartitionCopy,
-    { nowMs, isFetched, isThrottled }: ReadState,
-  ): string | undefined {
+  whyUnreadable(partition: PartitionCopy, { nowMs, isFetched, isThrottled }: ReadState): string | undefined {
     const leader = this.#clusters.source.leaderOf(partition.topic, partition.partition)
     /** For how long the condition has held without a successful fetch. */
     const heldMs = (times: WeakMap<PartitionCopy, number>, holds: boolean): number => {

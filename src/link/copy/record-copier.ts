@@ -95,8 +95,7 @@ export class RecordCopier {
         this.wake(partition)
         return isDecided
       },
-      unauthorized: (topic) =>
-        this.waitFor(topic, "the link's user lacks the Read ACL on the topic in the source"),
+      unauthorized: (topic) => this.waitFor(topic, "the link's user lacks the Read ACL on the topic in the source"),
     })
     this.#sender = new RecordSender<PartitionCopy, Result>({
       cluster: destination,
@@ -132,10 +131,7 @@ export class RecordCopier {
       const reason = partition.delay
       if (reason !== before) this.#events.reportDue()
       if (reason !== undefined && before === undefined)
-        this.#quietLog.warn('a partition is not being copied', {
-          partition: partition.name,
-          reason,
-        })
+        this.#quietLog.warn('a partition is not being copied', { partition: partition.name, reason })
       this.#sender.wake(partition)
     }
   }
@@ -143,10 +139,7 @@ export class RecordCopier {
   /** Starts to copy the topic, or its new partitions. */
   copy(topic: TopicCopy, partitionCount: number): void {
     if (topic.isDropped || this.#isClosed) return
-    assert(
-      (this.topics.get(topic.link.name) ?? topic) === topic,
-      'a link copies a topic under two generations',
-    )
+    assert((this.topics.get(topic.link.name) ?? topic) === topic, 'a link copies a topic under two generations')
     this.topics.set(topic.link.name, topic)
     for (const partition of topic.growTo(partitionCount)) this.wake(partition)
   }
@@ -254,18 +247,11 @@ export class RecordCopier {
     if (largest !== undefined) this.drop(largest[0])
   }
 
-  async #write(
-    connection: BrokerConnection,
-    sent: CutWrites<PartitionCopy>,
-  ): Promise<readonly Result[]> {
-    const weight = Number(
-      sent.some(([partition, { parts }]) => parts.length > 0 && !this.#parked.has(partition)),
-    )
+  async #write(connection: BrokerConnection, sent: CutWrites<PartitionCopy>): Promise<readonly Result[]> {
+    const weight = Number(sent.some(([partition, { parts }]) => parts.length > 0 && !this.#parked.has(partition)))
     this.#writes += weight
     const sentMs = this.#nowMs
-    const bytes = sent
-      .flatMap(([, { parts }]) => parts)
-      .reduce((sum, { length }) => sum + length, 0)
+    const bytes = sent.flatMap(([, { parts }]) => parts).reduce((sum, { length }) => sum + length, 0)
     const results = await write(connection, sent).finally(() => (this.#writes -= weight))
     this.#writeSize.observe(bytes, sentMs, this.#nowMs)
     return results
@@ -306,19 +292,12 @@ export class RecordCopier {
     const error = new KafkaError(code, `write to ${partition.name}`, result?.errorMessage)
     if (code === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) this.#events.failed(error)
     if (!error.retriable) partition.retryAtMs = this.#nowMs + REFUSED_RETRY_MS
-    this.#health.refused(
-      partition,
-      `${error.error}: ${result?.errorMessage ?? errorMessage(code)}`,
-      this.#nowMs,
-    )
+    this.#health.refused(partition, `${error.error}: ${result?.errorMessage ?? errorMessage(code)}`, this.#nowMs)
     return false
   }
 }
 
-async function write(
-  connection: BrokerConnection,
-  sent: CutWrites<PartitionCopy>,
-): Promise<readonly Result[]> {
+async function write(connection: BrokerConnection, sent: CutWrites<PartitionCopy>): Promise<readonly Result[]> {
   const writes = sent.map(([{ owner, partition, sourceLogStart }, { from, parts }]) => ({
     topicId: owner.link.topicId,
     generation: owner.link.generation,

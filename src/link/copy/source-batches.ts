@@ -47,10 +47,7 @@ export function scanFetched(bytes: Uint8Array, end: number): ScannedBatches {
     if (problem !== undefined) return { runs, problem }
     // Compaction in a Chronik source may merge fillers across the read position.
     if (offset < next && !isFillerAt(bytes, at)) {
-      return {
-        runs,
-        problem: `the source has diverged: the copy ends at offset ${next}, inside one of its batches`,
-      }
+      return { runs, problem: `the source has diverged: the copy ends at offset ${next}, inside one of its batches` }
     }
     next = Math.max(next, header.nextOffsetAt(bytes, at))
     const epoch = header.leaderEpochAt(bytes, at)

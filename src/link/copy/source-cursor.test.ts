@@ -26,17 +26,7 @@ function resumed() {
   const cursor = new SourceCursor(queue, 'id')
   const take = (batches: Uint8Array[], logStart = 0) => {
     const place = { topicId: 'id', partition: 0, leaderEpoch: 5, ...cursor.position }
-    cursor.take(
-      {
-        place,
-        errorCode: 0,
-        highWatermark: 99,
-        logStart,
-        isOther: false,
-        bytes: Buffer.concat(batches),
-      },
-      0,
-    )
+    cursor.take({ place, errorCode: 0, highWatermark: 99, logStart, isOther: false, bytes: Buffer.concat(batches) }, 0)
   }
   const written = () => queue.cut(Infinity).parts.map((part) => header.nextOffsetAt(part, 0))
   return { queue, cursor, take, written }
@@ -66,10 +56,7 @@ test('records that one leader has deleted are read from a leader that still has 
 
 test('a replaced leader with a shorter log does not stop the partition, but a new one does', () => {
   const { cursor } = resumed()
-  assert.deepEqual(
-    [cursor.outOfRange({ logStart: 0, epoch: 2 }, 0), cursor.problem],
-    [false, undefined],
-  )
+  assert.deepEqual([cursor.outOfRange({ logStart: 0, epoch: 2 }, 0), cursor.problem], [false, undefined])
   cursor.outOfRange({ logStart: 0, epoch: 4 }, 0)
   assert.match(cursor.problem!, /no longer reaches offset 10/)
 })

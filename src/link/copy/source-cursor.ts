@@ -100,10 +100,7 @@ export class SourceCursor {
   }
 
   /** False: the leader may be stale, so another one should be looked for. */
-  outOfRange(
-    leader: { readonly logStart: number; readonly epoch: number },
-    nowMs: number,
-  ): boolean {
+  outOfRange(leader: { readonly logStart: number; readonly epoch: number }, nowMs: number): boolean {
     const { next, lastEpoch } = this.#queue
     const isStale = leader.epoch >= 0 && leader.epoch < lastEpoch
     if (isStale && nowMs - (this.#staleSinceMs ??= nowMs) < STALE_LEADER_MS) return false
@@ -153,10 +150,7 @@ export class SourceCursor {
     const { runs, problem } = scanFetched(bytes, next)
     const present = runs.reduce((sum, { records }) => sum + records, 0)
     this.mayLackTombstones ||=
-      this.isOverdue &&
-      next > 0 &&
-      skipTo === undefined &&
-      next + present < (runs.at(-1)?.to ?? next)
+      this.isOverdue && next > 0 && skipTo === undefined && next + present < (runs.at(-1)?.to ?? next)
     // If an abort marker was missed, its producer's next marker would commit the aborted records.
     if (this.mayLackTombstones && runs.some((run) => hasTransactionalBatch(run.bytes))) {
       this.problem = COMPACTED_UNREAD
@@ -169,8 +163,7 @@ export class SourceCursor {
       queue.push({ epoch: -1, to: highWatermark, bytes: NO_BYTES, records: 0, anchor: null })
     }
     if (queue.next === next) return skipTo === undefined
-    if (next > 0 && skipTo !== undefined)
-      this.missed += Math.min(queue.next - present, skipTo) - next
+    if (next > 0 && skipTo !== undefined) this.missed += Math.min(queue.next - present, skipTo) - next
     this.#skipTo = undefined
     return true
   }

@@ -13,10 +13,7 @@ export interface SourceGroups {
 }
 
 /** Waits for coordinators that are moving. Throws the client's errors if the groups can't all be listed. */
-export async function readAllGroups(
-  source: Cluster,
-  { requireStable = false } = {},
-): Promise<SourceGroups> {
+export async function readAllGroups(source: Cluster, { requireStable = false } = {}): Promise<SourceGroups> {
   let partial: SourceGroups | undefined
   const attempt = async (): Promise<SourceGroups> => {
     const failures = new Map<string | null, unknown>()
@@ -26,18 +23,14 @@ export async function readAllGroups(
       onFailure: (group, error) => failures.set(group, error),
     })
     if (failures.has(null)) throw failures.get(null)
-    const unreadable = new Map(
-      Array.from(failures, ([group, error]) => [group!, unreadableReason(error)]),
-    )
+    const unreadable = new Map(Array.from(failures, ([group, error]) => [group!, unreadableReason(error)]))
     const transient = [...failures.values()].find(isTransient)
     if (transient === undefined) return { committed, unreadable }
     partial = { committed, unreadable }
     throw transient
   }
-  return retrying(source, { timeoutMs: source.requestTimeoutMs }, attempt).catch(
-    (error: unknown) => {
-      if (partial === undefined) throw error
-      return partial
-    },
-  )
+  return retrying(source, { timeoutMs: source.requestTimeoutMs }, attempt).catch((error: unknown) => {
+    if (partial === undefined) throw error
+    return partial
+  })
 }

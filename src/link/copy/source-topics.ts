@@ -29,9 +29,7 @@ export async function readSourceTopics(
   const { clusterId, topics } = await source.refresh('all')
   if (clusterId === null) throw new LinkError('the source does not report a cluster id')
   if (clusterId !== (expectedId ?? clusterId)) {
-    throw new LinkError(
-      `the source's address now leads to cluster ${clusterId} instead of ${expectedId}`,
-    )
+    throw new LinkError(`the source's address now leads to cluster ${clusterId} instead of ${expectedId}`)
   }
   const chosen = new Map<string, TopicInfo>()
   const unreadable = new Map<string, string>()
@@ -46,19 +44,13 @@ export async function readSourceTopics(
 }
 
 /** The chosen topics by name, once their partitions have leaders or an election would be over. Throws KafkaError, RequestError. */
-export async function listLedTopics(
-  source: Cluster,
-  includesTopic: (name: string) => boolean,
-): Promise<TopicInfo[]> {
+export async function listLedTopics(source: Cluster, includesTopic: (name: string) => boolean): Promise<TopicInfo[]> {
   const { clock } = source.env
   const backoff = new Backoff(source.env, { firstMs: 100, maxMs: 1_000 })
   for (let sinceMs: number | undefined; ; await backoff.wait()) {
-    const topics = (await listTopics(source)).filter(
-      ({ name, internal }) => !internal && includesTopic(name),
-    )
+    const topics = (await listTopics(source)).filter(({ name, internal }) => !internal && includesTopic(name))
     const isLed = topics.every(
-      ({ errorCode, partitions }) =>
-        !isRetriable(errorCode) && partitions.every(({ leader }) => leader >= 0),
+      ({ errorCode, partitions }) => !isRetriable(errorCode) && partitions.every(({ leader }) => leader >= 0),
     )
     sinceMs ??= clock.monotonicMs()
     if (isLed || clock.monotonicMs() - sinceMs >= ELECTION_MS) return topics

@@ -60,9 +60,7 @@ export class LinkStateWriter {
         if (refusal === undefined) continue
         // The next claim succeeds, or its refusal is reported for this topic.
         this.#copier.drop(topic)
-        this.#quietLog.warn("the link could not store a topic's progress", {
-          reason: refusal.message,
-        })
+        this.#quietLog.warn("the link could not store a topic's progress", { reason: refusal.message })
       }
       for (const { partition, state, text, queue } of reports.flat()) {
         if (partition.owner.isDropped) continue
@@ -78,10 +76,7 @@ export class LinkStateWriter {
     updates: ReadonlyMap<TopicCopy, Pick<AskedChange, 'partitionCount' | 'configs'>>,
   ): Promise<Map<string, KafkaError>> {
     return this.#inTurn(() =>
-      this.#send([...updates.keys()], (topic) => ({
-        ...topic.nextChange(LinkAction.update),
-        ...updates.get(topic),
-      })),
+      this.#send([...updates.keys()], (topic) => ({ ...topic.nextChange(LinkAction.update), ...updates.get(topic) })),
     )
   }
 

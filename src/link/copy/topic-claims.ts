@@ -17,8 +17,7 @@ export class TopicClaims {
   isDue(link: LinkedTopic): boolean {
     const seen = this.#seen.get(link.topicId)
     if (seen === undefined || link.leaseMs === 0) return true
-    if (seen.report === reportOf(link))
-      return this.#clock.monotonicMs() - seen.sinceMs > link.leaseMs
+    if (seen.report === reportOf(link)) return this.#clock.monotonicMs() - seen.sinceMs > link.leaseMs
     this.note(link)
     return false
   }

@@ -51,9 +51,7 @@ export class TopicCopy {
       const upToMs = running.reduce((min, one) => Math.min(min, one.copiedUpToMs), Infinity)
       this.#copiedUpToMs = Math.max(this.#copiedUpToMs, upToMs)
     }
-    return this.#copiedUpToMs === -Infinity
-      ? -1
-      : Math.ceil(this.clock.monotonicMs() - this.#copiedUpToMs)
+    return this.#copiedUpToMs === -Infinity ? -1 : Math.ceil(this.clock.monotonicMs() - this.#copiedUpToMs)
   }
 
   /** What a report would store now. */
@@ -71,9 +69,7 @@ export class TopicCopy {
   growTo(count: number): PartitionCopy[] {
     const from = this.partitions.length
     for (let index = from; index < count; index++) {
-      this.partitions.push(
-        new PartitionCopy(this, this.link.partitions.get(index) ?? unreportedPartition(index)),
-      )
+      this.partitions.push(new PartitionCopy(this, this.link.partitions.get(index) ?? unreportedPartition(index)))
     }
     return this.partitions.slice(from)
   }

@@ -13,13 +13,7 @@ import type { LinkCompletion } from '../link-completion.ts'
 import { alterLinks, readLinkStates } from '../link-state.ts'
 import { type LinkedTopic, LinkError, type LinkOptions, type TopicPlan } from '../link-types.ts'
 import type { RecordCopier } from './record-copier.ts'
-import {
-  isSameTopic,
-  readSourceTopics,
-  type SourceTopics,
-  TOPIC_MISSING,
-  TOPIC_RECREATED,
-} from './source-topics.ts'
+import { isSameTopic, readSourceTopics, type SourceTopics, TOPIC_MISSING, TOPIC_RECREATED } from './source-topics.ts'
 import type { LinkStateWriter } from './state-writer.ts'
 import { TopicClaims } from './topic-claims.ts'
 import { TopicCopy } from './topic-copy.ts'
@@ -27,8 +21,7 @@ import { TopicCopy } from './topic-copy.ts'
 const PLAN_INTERVAL_MS = 10_000
 /** One broker's metadata may be stale, so a topic counts as gone after this many rounds in a row. */
 const GONE_ROUNDS = 3
-const EXISTS =
-  'a topic with this name exists in the destination and is not linked: delete it there, or exclude it'
+const EXISTS = 'a topic with this name exists in the destination and is not linked: delete it there, or exclude it'
 const STANDING_BY = 'another link or a promotion has taken it over; this link stands by'
 
 export interface DiscoveryOptions extends LinkOptions {
@@ -113,12 +106,10 @@ export class TopicDiscovery {
     if (isFirst) links = await this.#readLinks()
     if (this.#completion.isComplete) return
     for (const known of [this.problems, this.#dropped]) {
-      for (const name of known.keys())
-        if (!source.topics.has(name) && !source.unreadable.has(name)) known.delete(name)
+      for (const name of known.keys()) if (!source.topics.has(name) && !source.unreadable.has(name)) known.delete(name)
     }
     for (const [name, reason] of source.unreadable) this.#report(name, reason)
-    for (const topic of this.#copier.topics.values())
-      this.#checkIdentity(topic, source.topics.get(topic.link.name))
+    for (const topic of this.#copier.topics.values()) this.#checkIdentity(topic, source.topics.get(topic.link.name))
     this.#noteTaken(source, links)
     const planned = await this.#plan(source, links)
     const added = planned.filter(([{ name }]) => !links.has(name))
@@ -144,19 +135,13 @@ export class TopicDiscovery {
     if (info === undefined && hasId) return this.#copier.waitFor(topic.link.name, TOPIC_MISSING)
     // The source has got topic ids, which the next generation uses.
     if (info !== undefined && !hasId) return this.#copier.drop(topic)
-    for (const partition of topic.partitions)
-      this.#copier.stop(partition, hasId ? TOPIC_RECREATED : TOPIC_MISSING)
+    for (const partition of topic.partitions) this.#copier.stop(partition, hasId ? TOPIC_RECREATED : TOPIC_MISSING)
   }
 
   async #readSource(): Promise<SourceTopics> {
     const source = await readSourceTopics(this.#options, this.#clusterId)
-    if (
-      this.#clusterId === undefined &&
-      (await this.#options.destination.refresh([])).clusterId === source.clusterId
-    ) {
-      throw new LinkError(
-        `the source and the destination are the same cluster (${source.clusterId})`,
-      )
+    if (this.#clusterId === undefined && (await this.#options.destination.refresh([])).clusterId === source.clusterId) {
+      throw new LinkError(`the source and the destination are the same cluster (${source.clusterId})`)
     }
     this.#clusterId = source.clusterId
     return source
@@ -167,13 +152,10 @@ export class TopicDiscovery {
     const { destination, includesTopic } = this.#options
     const states = await readLinkStates(destination, { includePartitions })
     if (this.#clusterId !== undefined) this.#completion.note(states, this.#clusterId)
-    const links = new Map(
-      states.topics.filter(({ name }) => includesTopic(name)).map((link) => [link.name, link]),
-    )
+    const links = new Map(states.topics.filter(({ name }) => includesTopic(name)).map((link) => [link.name, link]))
     for (const [name, topic] of this.#copier.topics) {
       const link = links.get(name)
-      const isHeld =
-        link?.topicId === topic.link.topicId && link.generation === topic.link.generation
+      const isHeld = link?.topicId === topic.link.topicId && link.generation === topic.link.generation
       if (isHeld) this.#copier.copy(topic, link.partitionCount)
       else this.#copier.drop(topic)
     }
@@ -210,9 +192,7 @@ export class TopicDiscovery {
       const topic = this.#copier.topics.get(name)
       const isNews = topic?.plan === undefined || topic.lacksPartitions
       const isAboutToClaim =
-        topic === undefined &&
-        link?.sourceClusterId === source.clusterId &&
-        this.#claims.isDue(link)
+        topic === undefined && link?.sourceClusterId === source.clusterId && this.#claims.isDue(link)
       return isEligible && (isDue || isAboutToClaim || (isNews && !this.problems.has(name)))
     })
     if (wanted.length === 0) {
@@ -235,12 +215,7 @@ export class TopicDiscovery {
   async #create(planned: Planned, sourceClusterId: string): Promise<void> {
     assert(this.#options.isDraining !== true, 'a promotion creates a topic')
     const changes = planned.map(([info, plan]) => ({
-      ...{
-        action: LinkAction.create,
-        name: info.name,
-        sourceClusterId,
-        sourceTopicId: info.topicId,
-      },
+      ...{ action: LinkAction.create, name: info.name, sourceClusterId, sourceTopicId: info.topicId },
       ...{ ...layoutOf(info, plan), replicationFactor: plan.replicationFactor },
     }))
     for (const [name, error] of await alterLinks(this.#options.destination, changes)) {
@@ -271,21 +246,13 @@ export class TopicDiscovery {
     const claimed = await this.#readLinks(true)
     for (const { name, topicId, generation } of due) {
       const [link, info, refusal] = [claimed.get(name), source.topics.get(name), refusals.get(name)]
-      if (refusal !== undefined && refusal.code !== ErrorCode.FENCED_STATE_EPOCH)
-        this.#report(name, refusal.message)
-      if (refusal !== undefined || link?.topicId !== topicId || link.generation !== generation + 1)
-        continue
-      const sourceId =
-        info !== undefined && isSameTopic(link.sourceTopicId, info)
-          ? info.topicId
-          : link.sourceTopicId
+      if (refusal !== undefined && refusal.code !== ErrorCode.FENCED_STATE_EPOCH) this.#report(name, refusal.message)
+      if (refusal !== undefined || link?.topicId !== topicId || link.generation !== generation + 1) continue
+      const sourceId = info !== undefined && isSameTopic(link.sourceTopicId, info) ? info.topicId : link.sourceTopicId
       assert(link.sourceClusterId === source.clusterId, 'a link claims a topic of another source')
       this.#claims.note(link)
       this.problems.delete(name)
-      this.#copier.copy(
-        new TopicCopy(link, sourceId, destination.env.clock, this.#level),
-        link.partitionCount,
-      )
+      this.#copier.copy(new TopicCopy(link, sourceId, destination.env.clock, this.#level), link.partitionCount)
     }
   }
 
@@ -299,9 +266,7 @@ export class TopicDiscovery {
     })
     if (changed.length === 0) return
     for (const { topic } of changed) topic.plan = undefined
-    const refusals = await this.#writer.update(
-      new Map(changed.map(({ topic, layout }) => [topic, layout])),
-    )
+    const refusals = await this.#writer.update(new Map(changed.map(({ topic, layout }) => [topic, layout])))
     for (const { topic, plan, layout } of changed) {
       const { name } = topic.link
       const refusal = refusals.get(name)
@@ -314,8 +279,7 @@ export class TopicDiscovery {
   }
 
   #report(topic: string, reason: string): void {
-    if (this.problems.get(topic) !== reason)
-      this.#options.log.warn("the link can't follow a topic", { topic, reason })
+    if (this.problems.get(topic) !== reason) this.#options.log.warn("the link can't follow a topic", { topic, reason })
     this.problems.set(topic, reason)
   }
 }

@@ -4,12 +4,7 @@
 // truncation. So a batch is written only after the start of its epoch is stored in the destination's metadata.
 
 import { assert } from '../../base/assert.ts'
-import {
-  type BatchAnchor,
-  type PartitionLink,
-  SOURCE_EPOCHS_MAX,
-  type SourceEpoch,
-} from '../../base/topic-link.ts'
+import { type BatchAnchor, type PartitionLink, SOURCE_EPOCHS_MAX, type SourceEpoch } from '../../base/topic-link.ts'
 import { BatchCut, type CutBatches, type ReadPiece } from '../../restore/batch-cut.ts'
 import type { EpochRun } from './source-batches.ts'
 

@@ -43,9 +43,7 @@ export async function* storedBatches(
     const filter = new AbortedFilter(fetched.aborted)
     for (let rest = fetched.bytes; rest.length > MAGIC_AT;) {
       if (rest[MAGIC_AT] !== MAGIC_V2) {
-        throw new BadBatchError(
-          `the records at offset ${next} have the format of a Kafka before 0.11`,
-        )
+        throw new BadBatchError(`the records at offset ${next} have the format of a Kafka before 0.11`)
       }
       const length = wholeBatchBytesAt(rest, 0)
       if (length === undefined) break

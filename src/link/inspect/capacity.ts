@@ -17,10 +17,7 @@ const gigabytes = (bytes: number): string => `${(bytes / 1e9).toFixed(1)} GB`
  * A warning if the disks are certainly too small, or a node is unavailable; nodes that share a disk count it twice. Throws KafkaError where
  * the partitions exceed a limit together, and RequestError.
  */
-export async function checkCapacity(
-  destination: Cluster,
-  topics: readonly Wanted[],
-): Promise<string | undefined> {
+export async function checkCapacity(destination: Cluster, topics: readonly Wanted[]): Promise<string | undefined> {
   const [first] = topics
   if (first === undefined) return undefined
   const partitions = topics.reduce((sum, topic) => sum + topic.partitions, 0)
@@ -34,9 +31,7 @@ export async function checkCapacity(
   for (const node of (await destination.refresh([])).nodes) {
     try {
       const connection = await destination.connectionTo(node)
-      const { errorCode, results } = await connection.request(describeLogDirs, () => ({
-        topics: [],
-      }))
+      const { errorCode, results } = await connection.request(describeLogDirs, () => ({ topics: [] }))
       throwIfError(errorCode, `disk space of node ${node.id}`)
       for (const { usableBytes } of results) free += usableBytes < 0 ? Infinity : usableBytes
     } catch (error) {

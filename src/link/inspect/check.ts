@@ -44,10 +44,7 @@ export interface CheckedTopic {
 }
 
 /** Runs a step whose refusal is a finding, and not the end of the check. */
-async function refusalOr<T>(
-  step: Promise<T>,
-  onRefusal: (message: string) => void,
-): Promise<T | undefined> {
+async function refusalOr<T>(step: Promise<T>, onRefusal: (message: string) => void): Promise<T | undefined> {
   try {
     return await step
   } catch (error) {
@@ -85,8 +82,7 @@ export class LinkCheck {
         `this cluster is below feature level ${Level.LINK}: upgrade its nodes, and run "chronik cluster upgrade"`,
       )
     } else await this.#permissions(topics)
-    if (topics.length === 0)
-      this.warn("the source has no matching topic that the link's user may describe")
+    if (topics.length === 0) this.warn("the source has no matching topic that the link's user may describe")
     const plans = await new TopicPlanner(this.#scope).plan(topics)
     const sizes = await refusalOr(sizesOf(source, topics.flatMap(availablePartitions)), (why) =>
       this.warn(`the sizes are not known: ${why}`),
@@ -117,16 +113,8 @@ export class LinkCheck {
         await refusalOr(trial, (why) => fail(`this cluster refuses it: ${why}`))
       }
       const records = await this.#countRecords(topic, available)
-      const bytes = available
-        .map((one) => sizes?.get(keyOf(one))?.diskBytes ?? NaN)
-        .reduce((a, b) => a + b, 0)
-      return {
-        topic,
-        partitions: partitions.length,
-        records,
-        bytes: Number.isNaN(bytes) ? null : bytes,
-        configs,
-      }
+      const bytes = available.map((one) => sizes?.get(keyOf(one))?.diskBytes ?? NaN).reduce((a, b) => a + b, 0)
+      return { topic, partitions: partitions.length, records, bytes: Number.isNaN(bytes) ? null : bytes, configs }
     })
     this.findings.sort((a, b) => (a.topic ?? '').localeCompare(b.topic ?? ''))
     await this.#capacity(checked.filter(({ topic }) => !existing.has(topic)))
@@ -141,10 +129,7 @@ export class LinkCheck {
     )
     for (const [group, why] of all?.unreadable ?? []) this.problem(`group ${group}: ${why}`)
     const groups = (all?.committed ?? [])
-      .filter(
-        ({ group, topics }) =>
-          includesGroup(group) && topics.some(({ name }) => includesTopic(name)),
-      )
+      .filter(({ group, topics }) => includesGroup(group) && topics.some(({ name }) => includesTopic(name)))
       .map(({ group }) => group)
     const denied = await refusalOr(unwritableGroups(destination, groups), (why) =>
       this.problem(`this cluster refuses the groups' offsets: ${why}`),
@@ -189,20 +174,13 @@ export class LinkCheck {
     }
     for (const { name, topicId } of topics.filter((topic) => existing.has(topic.name))) {
       const link = links.get(name)
-      if (
-        link?.sourceClusterId !== sourceClusterId ||
-        ![topicId, ZERO_UUID].includes(link.sourceTopicId)
-      ) {
-        this.problem(
-          'this cluster has another topic of that name; delete it here, or add --exclude',
-          name,
-        )
+      if (link?.sourceClusterId !== sourceClusterId || ![topicId, ZERO_UUID].includes(link.sourceTopicId)) {
+        this.problem('this cluster has another topic of that name; delete it here, or add --exclude', name)
       } else if (!isLinked(link)) {
         this.warn('already promoted, and no longer copied', name)
       } else {
         for (const state of link.partitions.values())
-          if (isStoppedForGood(state))
-            this.problem(`partition ${state.index} has stopped: ${state.stopped}`, name)
+          if (isStoppedForGood(state)) this.problem(`partition ${state.index} has stopped: ${state.stopped}`, name)
       }
     }
     return existing
@@ -211,15 +189,11 @@ export class LinkCheck {
   /** Also reads the oldest batch of each partition, which shows an old record format or a missing Read ACL. */
   async #countRecords(topic: string, partitions: readonly TopicPartition[]): Promise<number> {
     const { source } = this.#scope
-    const fail = (why: string): void =>
-      this.problem(`it can't be copied from the source: ${why}`, topic)
+    const fail = (why: string): void => this.problem(`it can't be copied from the source: ${why}`, topic)
     const ranges = (await refusalOr(rangesOf(source, partitions), fail)) ?? []
     const filled = ranges.filter(({ start, end }) => start < end)
     await refusalOr(
-      mapConcurrently(
-        filled,
-        async (one) => void (await storedBatches(source, one, one.start, 1).next()),
-      ),
+      mapConcurrently(filled, async (one) => void (await storedBatches(source, one, one.start, 1).next())),
       fail,
     )
     return filled.reduce((sum, { start, end }) => sum + end - start, 0)
@@ -266,9 +240,7 @@ export async function userWarnings({ source, destination }: Clusters): Promise<s
     const there = new Set(scram.map(({ name }) => name))
     const extra = present.map(({ name }) => name).filter((name) => !there.has(name))
     if (listed !== undefined && extra.length > 0)
-      warnings.push(
-        `these SCRAM users exist only here; delete those that the source has deleted: ${extra.join(', ')}`,
-      )
+      warnings.push(`these SCRAM users exist only here; delete those that the source has deleted: ${extra.join(', ')}`)
   }
   const missing = scram.map(({ name }) => name).filter((name) => !known.has(name))
   if (missing.length > 0) {

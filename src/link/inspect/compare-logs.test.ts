@@ -26,11 +26,7 @@ type Case = readonly [source: string, copy: string, equalRecordsOrDifference: nu
 
 async function expectAll(isCompacted: boolean, cases: readonly Case[]): Promise<void> {
   for (const [source, copy, expected] of cases) {
-    const found = await compareLogs(() => [log(source), log(copy)], {
-      start: 0,
-      end: 20,
-      isCompacted,
-    })
+    const found = await compareLogs(() => [log(source), log(copy)], { start: 0, end: 20, isCompacted })
     if (expected instanceof RegExp) assert.match(found.difference ?? '', expected)
     else assert.deepEqual(found, { records: expected, difference: null }, `${source} | ${copy}`)
   }

@@ -44,8 +44,7 @@ export async function compareLogs(
 ): Promise<Comparison> {
   const comparer = new Comparer(range)
   const difference =
-    (await walk(...open(), comparer, range)) ??
-    (await lostTombstone(open, comparer.loneTombstones, range))
+    (await walk(...open(), comparer, range)) ?? (await lostTombstone(open, comparer.loneTombstones, range))
   return { records: comparer.records, difference }
 }
 
@@ -57,10 +56,7 @@ async function lostTombstone(
 ): Promise<string | null> {
   if (tombstones.size === 0) return null
   for (const [side, batches] of open().entries()) {
-    for (
-      let batch;
-      (batch = (await batches.next()).value) !== undefined && batch.next <= range.end;
-    ) {
+    for (let batch; (batch = (await batches.next()).value) !== undefined && batch.next <= range.end;) {
       for (const record of committedIn(batch, range).values()) {
         const lone = tombstones.get(keyOf(record))
         if (lone?.isInSource !== (side === 1) || record.value === null) continue
@@ -72,12 +68,7 @@ async function lostTombstone(
 }
 
 /** Returns the first difference. */
-async function walk(
-  source: Batches,
-  copy: Batches,
-  comparer: Comparer,
-  range: Range,
-): Promise<string | null> {
+async function walk(source: Batches, copy: Batches, comparer: Comparer, range: Range): Promise<string | null> {
   let [a, b] = (await Promise.all([source.next(), copy.next()])).map(({ value }) => value)
   while (a !== undefined || b !== undefined) {
     const next = Math.min(a?.next ?? Infinity, b?.next ?? Infinity)
@@ -130,8 +121,7 @@ class Comparer {
         this.supersede([a])
         return null
       }
-      if (!this.#range.isCompacted)
-        return `the batches at offset ${offset} have different checksums`
+      if (!this.#range.isCompacted) return `the batches at offset ${offset} have different checksums`
     }
     return this.#range.isCompacted ? this.#compareRecords([a, b]) : onlyOn(a !== undefined, offset)
   }
@@ -143,15 +133,12 @@ class Comparer {
 
   #compareRecords([a, b]: Pair): string | null {
     const [source, copy] = [committedIn(a, this.#range), committedIn(b, this.#range)]
-    for (const [offset, record] of [...new Map([...source, ...copy])].toSorted(
-      ([x], [y]) => x - y,
-    )) {
+    for (const [offset, record] of [...new Map([...source, ...copy])].toSorted(([x], [y]) => x - y)) {
       const key = keyOf(record)
       const original = source.get(offset)
       this.#forget(key)
       if (original !== undefined && copy.has(offset)) {
-        if (!isDeepStrictEqual(contentOf(original), contentOf(record)))
-          return `the records at offset ${offset} differ`
+        if (!isDeepStrictEqual(contentOf(original), contentOf(record))) return `the records at offset ${offset} differ`
         this.records += 1
       } else if (record.key !== null) {
         const lone = record.value === null ? this.loneTombstones : this.#unmatched
@@ -177,8 +164,7 @@ function committedIn(batch: StoredBatch | undefined, { start }: Range): Map<numb
   return new Map(records.map((record) => [record.offset, record]))
 }
 
-const digestOf = (bytes: Uint8Array | string | null): string =>
-  bytes === null ? '' : sha256Text(bytes)
+const digestOf = (bytes: Uint8Array | string | null): string => (bytes === null ? '' : sha256Text(bytes))
 const keyOf = ({ key }: LogRecord): string => digestOf(key)
 const contentOf = ({ timestampMs, exactTimestamp, key, value, headers }: LogRecord): unknown => [
   exactTimestamp ?? timestampMs,

@@ -32,21 +32,15 @@ export async function findLeftBehind({
   const existing = new Set((await listTopics(destination)).map(({ name }) => name))
   // After the topics, so that one which the link creates meanwhile is not taken for another.
   const links = new Map((await describeLinks(destination)).map((link) => [link.name, link]))
-  const chosen = (await listTopics(source)).filter(
-    ({ name, internal }) => !internal && includesTopic(name),
-  )
+  const chosen = (await listTopics(source)).filter(({ name, internal }) => !internal && includesTopic(name))
   const notLinked = chosen
     .map(({ name }) => name)
     .filter((name) => links.get(name)?.sourceClusterId !== sourceClusterId)
-  const isPromoted = (name: string): boolean =>
-    includesTopic(name) && links.has(name) && !isLinked(links.get(name))
-  const led = chosen.some(({ name }) => isPromoted(name))
-    ? await listLedTopics(source, isPromoted)
-    : []
+  const isPromoted = (name: string): boolean => includesTopic(name) && links.has(name) && !isLinked(links.get(name))
+  const led = chosen.some(({ name }) => isPromoted(name)) ? await listLedTopics(source, isPromoted) : []
   const all = led.flatMap(({ name: topic, topicId, partitions }) => {
     const link = links.get(topic)
-    if (link === undefined || isLinked(link) || ![topicId, ZERO_UUID].includes(link.sourceTopicId))
-      return []
+    if (link === undefined || isLinked(link) || ![topicId, ZERO_UUID].includes(link.sourceTopicId)) return []
     return partitions.map(({ partition, leader }) => ({
       leader,
       topic,
@@ -60,8 +54,7 @@ export async function findLeftBehind({
     leader >= 0 ? [] : [{ kind: 'written', topic, partition, message: UNCHECKED }],
   )
   const ends = await findOffsets(source, promoted)
-  const message =
-    'not linked, because this cluster has another topic of that name; delete it here to link it'
+  const message = 'not linked, because this cluster has another topic of that name; delete it here to link it'
   return {
     notLinked,
     shadowed: notLinked
@@ -70,9 +63,7 @@ export async function findLeftBehind({
     late: promoted
       .flatMap(({ topic, partition, end }, i): Obstacle[] => {
         const { offset } = ends[i]!
-        return offset > end
-          ? [{ kind: 'written', topic, partition, message: lateText(end, offset) }]
-          : []
+        return offset > end ? [{ kind: 'written', topic, partition, message: lateText(end, offset) }] : []
       })
       .concat(unknown),
   }

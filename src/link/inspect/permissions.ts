@@ -12,10 +12,7 @@ import { mapConcurrently } from './batch-reader.ts'
 const GROUPS_AT_ONCE = 100
 
 /** Those that lack the Write ACL. Throws LinkError without Alter on the cluster, and the client's errors. */
-export async function unwritableTopics(
-  destination: Cluster,
-  names: readonly string[],
-): Promise<string[]> {
+export async function unwritableTopics(destination: Cluster, names: readonly string[]): Promise<string[]> {
   const refusals = await alterLinks(
     destination,
     names.map((name) => ({ action: LinkAction.claim, name })),
@@ -24,10 +21,7 @@ export async function unwritableTopics(
 }
 
 /** Those that lack the Read ACL. Throws the client's errors. */
-export async function unwritableGroups(
-  destination: Cluster,
-  groupIds: readonly string[],
-): Promise<string[]> {
+export async function unwritableGroups(destination: Cluster, groupIds: readonly string[]): Promise<string[]> {
   const offsets = [{ topicId: ZERO_UUID, partition: 0, generation: 0, offset: 0, metadata: null }]
   const isDenied = (groupId: string): Promise<boolean> =>
     atController(destination, true, async (connection) => {

@@ -46,11 +46,8 @@ export async function verifyLink(
   const copies = new Map(links.map((link) => [link.name, link]))
   const listed = (await listTopics(scope.source)).filter(({ internal }) => !internal)
   const originals = new Map(listed.map((topic) => [topic.name, topic]))
-  const names = [...new Set([...originals.keys(), ...copies.keys()])]
-    .filter(scope.includesTopic)
-    .toSorted()
-  const problemOf = (name: string): string | undefined =>
-    whyIncomparable(originals.get(name), copies.get(name))
+  const names = [...new Set([...originals.keys(), ...copies.keys()])].filter(scope.includesTopic).toSorted()
+  const problemOf = (name: string): string | undefined => whyIncomparable(originals.get(name), copies.get(name))
   const comparable = names.filter((name) => problemOf(name) === undefined)
   const configs = await Promise.all(
     [scope.source, scope.destination].map((cluster) => configsOfTopics(cluster, comparable)),
@@ -80,17 +77,12 @@ export async function verifyLink(
       differences: [
         { partition: null, difference: problemOf(topic) ?? null },
         ...partitions.flatMap((one) => [one, { ...one, difference: one.late }]),
-      ].flatMap(({ partition, difference }) =>
-        difference === null ? [] : { partition, message: difference },
-      ),
+      ].flatMap(({ partition, difference }) => (difference === null ? [] : { partition, message: difference })),
     }
   })
 }
 
-function whyIncomparable(
-  original: TopicInfo | undefined,
-  copy: LinkedTopic | undefined,
-): string | undefined {
+function whyIncomparable(original: TopicInfo | undefined, copy: LinkedTopic | undefined): string | undefined {
   if (copy === undefined) return 'it is not linked'
   if (original === undefined) return 'the source no longer has it'
   if (original.errorCode !== 0) return new KafkaError(original.errorCode, 'the source').message
@@ -107,8 +99,7 @@ async function verifyPartition(scope: LinkScope, subject: Subject): Promise<Veri
     try {
       return await comparePartition(scope, subject)
     } catch (error) {
-      if (error instanceof BadBatchError)
-        return { records: 0, notCompared: 0, late: null, difference: error.message }
+      if (error instanceof BadBatchError) return { records: 0, notCompared: 0, late: null, difference: error.message }
       const isOvertaken = error instanceof KafkaError && error.error === 'OFFSET_OUT_OF_RANGE'
       if (isOvertaken && attempt < ATTEMPTS_MAX) continue
       if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
@@ -118,10 +109,7 @@ async function verifyPartition(scope: LinkScope, subject: Subject): Promise<Veri
   }
 }
 
-async function comparePartition(
-  { source, destination }: LinkScope,
-  subject: Subject,
-): Promise<VerifiedPartition> {
+async function comparePartition({ source, destination }: LinkScope, subject: Subject): Promise<VerifiedPartition> {
   // The copy first: its offsets never exceed those that the source has later.
   const here = await boundsOf(destination, subject)
   const there = await boundsOf(source, subject)
@@ -133,10 +121,11 @@ async function comparePartition(
   let { records, difference }: Comparison =
     start >= end
       ? { records: 0, difference: null }
-      : await compareLogs(
-          () => [storedBatches(source, subject, start), storedBatches(destination, subject, start)],
-          { ...subject, start, end },
-        )
+      : await compareLogs(() => [storedBatches(source, subject, start), storedBatches(destination, subject, start)], {
+          ...subject,
+          start,
+          end,
+        })
   if (copiedEnd > there.end) {
     difference ??= `the copy ends at offset ${copiedEnd}, and the source at ${there.end}`
   }

@@ -141,11 +141,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
   const withheld = withheldOf({ missing, revoked }, options.promoted)
   for (const acl of withheld) {
     const difference = there.has(keyOf(acl)) ? 'is only in the source' : 'was removed in the source'
-    differences.note(
-      'warning',
-      acl,
-      `it ${difference}; since topics are promoted, the link leaves that to you`,
-    )
+    differences.note('warning', acl, `it ${difference}; since topics are promoted, the link leaves that to you`)
   }
   const added = missing.filter((acl) => !withheld.has(acl))
   const removed = revoked.filter((acl) => !withheld.has(acl))
@@ -161,21 +157,16 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
   } else if (added.length > 0) {
     const max = await aclsMax(scope.destination)
     const message = `this cluster would have ${present.length + added.length} ACLs, and chronik.acls.max is ${max}`
-    if (present.length + added.length > max)
-      problems.push({ kind: 'acl', severity: 'error', name: null, message })
+    if (present.length + added.length > max) problems.push({ kind: 'acl', severity: 'error', name: null, message })
   }
-  const count =
-    wanted.length - missing.length + changed.filter((acl) => there.has(keyOf(acl))).length
+  const count = wanted.length - missing.length + changed.filter((acl) => there.has(keyOf(acl))).length
   return { count, problems, refusal: differences.refusal }
 }
 
 async function aclsMax(cluster: Cluster): Promise<number> {
   const { controllerId, nodes } = await cluster.refresh([])
   const name = String(controllerId < 0 ? nodes[0]!.id : controllerId)
-  const entries = await needing(
-    'DescribeConfigs on this cluster',
-    describeConfig(cluster, { type: 'broker', name }),
-  )
+  const entries = await needing('DescribeConfigs on this cluster', describeConfig(cluster, { type: 'broker', name }))
   return Number(entries.find((entry) => entry.name === 'chronik.acls.max')?.value ?? Infinity)
 }
 
@@ -191,10 +182,7 @@ async function apply(
   { added, removed }: Record<'added' | 'removed', readonly AccessRule[]>,
   differences: Differences,
 ): Promise<AccessRule[]> {
-  const change = async (
-    send: SendItems<AccessRule>,
-    acls: readonly AccessRule[],
-  ): Promise<AccessRule[]> => {
+  const change = async (send: SendItems<AccessRule>, acls: readonly AccessRule[]): Promise<AccessRule[]> => {
     const refused = await needing('Alter on this cluster', changeInBatches(cluster, acls, send))
     for (const [acl, reason] of refused) {
       if (isDeny(acl) === (send === add)) differences.failedToRestrict(acl, reason)
@@ -218,25 +206,18 @@ function withheldOf(
 ): ReadonlySet<AccessRule> {
   const concernsPromoted = (acl: AccessRule): boolean =>
     promoted.some((topic) => !isOnTopics(acl) || covers(acl, topic))
-  const restrictions = [...missing.filter(isDeny), ...revoked.filter(isAllow)].filter(
-    concernsPromoted,
-  )
+  const restrictions = [...missing.filter(isDeny), ...revoked.filter(isAllow)].filter(concernsPromoted)
   const grants = [...missing.filter(isAllow), ...revoked.filter(isDeny)].filter(
     (acl) => concernsPromoted(acl) || restrictions.some((other) => overlap(acl, other)),
   )
   return new Set([...restrictions, ...grants])
 }
 
-function wantedOf(
-  source: readonly AccessRule[],
-  { includesTopic }: LinkScope,
-  differences: Differences,
-): AccessRule[] {
+function wantedOf(source: readonly AccessRule[], { includesTopic }: LinkScope, differences: Differences): AccessRule[] {
   const wideAllows = source.filter((acl) => isAllow(acl) && !isOnOneTopic(acl))
   const invalidAllows = new Map<AccessRule, string>()
   const wanted = source.filter((acl) => {
-    const isException = (): boolean =>
-      isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
+    const isException = (): boolean => isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
     if (isOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false
     const unmatched = whyMatchesNobody(acl)
     const problem = ruleProblem(acl) ?? lengthProblem(acl) ?? (isDeny(acl) ? unmatched : undefined)
@@ -247,16 +228,13 @@ function wantedOf(
       return false
     }
     // It is copied all the same, because allow.everyone.if.no.acl.found would open a resource without ACLs.
-    if (unmatched !== undefined)
-      differences.note('warning', acl, `it allows nobody here: ${unmatched}`)
-    if (isWriteFence(acl))
-      differences.note('warning', acl, 'not copied: it would stop the producers here too')
+    if (unmatched !== undefined) differences.note('warning', acl, `it allows nobody here: ${unmatched}`)
+    if (isWriteFence(acl)) differences.note('warning', acl, 'not copied: it would stop the producers here too')
     return !isWriteFence(acl)
   })
   for (const [acl, reason] of invalidAllows) {
     const leavesTopicOpen =
-      isOnTopics(acl) &&
-      !wanted.some((other) => isOnTopics(other) && covers(other, acl.resourceName))
+      isOnTopics(acl) && !wanted.some((other) => isOnTopics(other) && covers(other, acl.resourceName))
     differences.note('error', acl, reason)
     if (leavesTopicOpen) differences.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
   }

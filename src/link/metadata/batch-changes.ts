@@ -14,10 +14,7 @@ interface ItemResult {
 }
 
 /** Returns a result for each item, in their order. It must be safe to repeat. */
-export type SendItems<Item> = (
-  to: BrokerConnection,
-  items: readonly Item[],
-) => Promise<readonly ItemResult[]>
+export type SendItems<Item> = (to: BrokerConnection, items: readonly Item[]) => Promise<readonly ItemResult[]>
 
 /** Returns the reasons of the refused items. Throws KafkaError if the cluster is unavailable or denies the request, and RequestError. */
 export async function changeInBatches<Item>(
@@ -30,9 +27,7 @@ export async function changeInBatches<Item>(
     const some = items.slice(at, at + ITEMS_AT_ONCE)
     const errors = await atController(cluster, true, async (connection) => {
       const found = (await send(connection, some)).map(({ errorCode, errorMessage }) =>
-        errorCode === ErrorCode.NONE
-          ? undefined
-          : new KafkaError(errorCode, 'this cluster refuses it', errorMessage),
+        errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, 'this cluster refuses it', errorMessage),
       )
       const general = found.find(
         (error) => error?.retriable === true || error?.error === 'CLUSTER_AUTHORIZATION_FAILED',
@@ -40,8 +35,7 @@ export async function changeInBatches<Item>(
       if (general !== undefined) throw general
       return found
     })
-    for (const [i, error] of errors.entries())
-      if (error !== undefined) refused.set(some[i]!, error.explanation)
+    for (const [i, error] of errors.entries()) if (error !== undefined) refused.set(some[i]!, error.explanation)
   }
   return refused
 }

@@ -7,12 +7,7 @@ import { translateConfigs, type Translation } from './config-translation.ts'
 
 type Texts = Readonly<Record<string, string>>
 
-function translate(
-  source: ConfigOrigin,
-  configs: Texts,
-  broker: Texts = {},
-  hasTieredStorage = false,
-): Translation {
+function translate(source: ConfigOrigin, configs: Texts, broker: Texts = {}, hasTieredStorage = false): Translation {
   const entries = Object.entries(configs).map(([name, value]) => ({ name, value, source }))
   const defaults = [{}, broker].map((node) => defaultsFrom(new Map(Object.entries(node)), true))
   const translation = translateConfigs(entries, { defaults, hasTieredStorage })
@@ -27,40 +22,20 @@ test('an inherited value becomes an override where any node here would use anoth
   assert.deepEqual(translate('topic', week).configs, week)
   const tuned = { 'segment.ms': '1000', 'min.insync.replicas': '2' }
   assert.deepEqual(translate('file or flags', tuned).configs, tuned)
-  assert.deepEqual(
-    translate('built in', { 'min.insync.replicas': '1' }, { 'min.insync.replicas': '2' }).configs,
-    {},
-  )
+  assert.deepEqual(translate('built in', { 'min.insync.replicas': '1' }, { 'min.insync.replicas': '2' }).configs, {})
 })
 
 test('configs that do not apply are named if somebody set them', () => {
-  const foreign = {
-    'unclean.leader.election.enable': 'true',
-    'vendor.x': '1',
-    'segment.bytes': '14',
-  }
-  const { configs, dropped } = translate('topic', {
-    ...foreign,
-    'leader.replication.throttled.replicas': '0:1',
-  })
+  const foreign = { 'unclean.leader.election.enable': 'true', 'vendor.x': '1', 'segment.bytes': '14' }
+  const { configs, dropped } = translate('topic', { ...foreign, 'leader.replication.throttled.replicas': '0:1' })
   assert.deepEqual([configs, dropped.map((text) => text.split('=')[0])], [{}, Object.keys(foreign)])
   assert.deepEqual(translate('built in', foreign), { configs: {}, dropped: [] })
-  assert.throws(
-    () => translate('topic', { 'message.format.version': '0.10.2-IV0' }),
-    /older than 0\.11/,
-  )
+  assert.throws(() => translate('topic', { 'message.format.version': '0.10.2-IV0' }), /older than 0\.11/)
 })
 
 test('the old timestamp limit fills in for the new ones', () => {
-  const [before, after] = [
-    'message.timestamp.before.max.ms',
-    'message.timestamp.after.max.ms',
-  ] as const
-  const given = {
-    'message.timestamp.difference.max.ms': '5',
-    [before]: LONG_MAX_TEXT,
-    [after]: '7',
-  }
+  const [before, after] = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms'] as const
+  const given = { 'message.timestamp.difference.max.ms': '5', [before]: LONG_MAX_TEXT, [after]: '7' }
   assert.deepEqual(translate('topic', given).configs, { [before]: '5', [after]: '7' })
 })
 

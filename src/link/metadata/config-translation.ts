@@ -25,23 +25,18 @@ export interface Translation {
 const TIMESTAMP_DIFFERENCE = 'message.timestamp.difference.max.ms'
 const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
 /** They name the source's brokers, or concern record formats that no linked topic has. */
-const SOURCE_ONLY =
-  /\.throttled\.replicas$|^chronik\.|^message\.(format\.version|downconversion\.enable)$/
+const SOURCE_ONLY = /\.throttled\.replicas$|^chronik\.|^message\.(format\.version|downconversion\.enable)$/
 const TIERING = /^(remote|local\.retention)\./
 
 const valueIn = (entries: readonly Entry[], name: string): string | undefined =>
   entries.find((entry) => entry.name === name)?.value ?? undefined
 
-export const usesTiering = (entries: readonly Entry[]): boolean =>
-  valueIn(entries, 'remote.storage.enable') === 'true'
+export const usesTiering = (entries: readonly Entry[]): boolean => valueIn(entries, 'remote.storage.enable') === 'true'
 export const isCompacted = (entries: readonly Entry[]): boolean =>
   valueIn(entries, 'cleanup.policy')?.includes('compact') === true
 
 /** `entries`: the topic's effective configs in the source. A text says why the topic can't be linked. */
-export function translateConfigs(
-  entries: readonly Entry[],
-  destination: DestinationSettings,
-): Translation | string {
+export function translateConfigs(entries: readonly Entry[], destination: DestinationSettings): Translation | string {
   const format = valueIn(entries, 'message.format.version') ?? ''
   if (/^0\.(8|9|10)\./.test(format)) {
     return `message.format.version=${format} is older than 0.11; raise it, and wait until retention has deleted the old records`
@@ -51,9 +46,7 @@ export function translateConfigs(
   const dropped: string[] = []
   const keepsTiering = usesTiering(entries) && destination.hasTieredStorage
   if (usesTiering(entries) && !keepsTiering) {
-    dropped.push(
-      'remote.storage.enable=true: this cluster has no tiered storage, so its disks must hold all records',
-    )
+    dropped.push('remote.storage.enable=true: this cluster has no tiered storage, so its disks must hold all records')
   }
   for (const { name, value, source } of withTimestampLimits(entries)) {
     if (value === null || SOURCE_ONLY.test(name) || (TIERING.test(name) && !keepsTiering)) continue
@@ -86,9 +79,7 @@ function mustPin({ name, value, source }: Entry, { defaults }: DestinationSettin
 function withTimestampLimits(entries: readonly Entry[]): readonly Entry[] {
   const difference = entries.find(({ name }) => name === TIMESTAMP_DIFFERENCE)
   if (difference === undefined) return entries
-  const unset = TIMESTAMP_LIMITS.filter(
-    (name) => (valueIn(entries, name) ?? LONG_MAX_TEXT) === LONG_MAX_TEXT,
-  )
+  const unset = TIMESTAMP_LIMITS.filter((name) => (valueIn(entries, name) ?? LONG_MAX_TEXT) === LONG_MAX_TEXT)
   return [
     ...entries.filter((entry) => entry !== difference && !unset.includes(entry.name)),
     ...unset.map((name) => ({ ...difference, name })),

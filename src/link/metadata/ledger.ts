@@ -86,15 +86,8 @@ export class Ledger {
   async #write(keys: readonly string[], value: Uint8Array | null): Promise<void> {
     if (keys.length === 0) return
     if (!this.#exists) {
-      const topic = {
-        name: LINK_LEDGER_TOPIC,
-        partitions: 1,
-        configs: { 'cleanup.policy': 'compact' },
-      }
-      await succeedsUnless(
-        'TOPIC_ALREADY_EXISTS',
-        needing(NEEDED_ACL, createTopic(this.#cluster, topic)),
-      )
+      const topic = { name: LINK_LEDGER_TOPIC, partitions: 1, configs: { 'cleanup.policy': 'compact' } }
+      await succeedsUnless('TOPIC_ALREADY_EXISTS', needing(NEEDED_ACL, createTopic(this.#cluster, topic)))
       this.#exists = true
     }
     const producer = new Producer(this.#cluster, {
@@ -104,9 +97,7 @@ export class Ledger {
     try {
       for (let at = 0; at < keys.length; at += RECORDS_AT_ONCE) {
         const some = keys.slice(at, at + RECORDS_AT_ONCE)
-        await Promise.all(
-          some.map((key) => producer.send({ ...PARTITION, key: Buffer.from(key), value })),
-        )
+        await Promise.all(some.map((key) => producer.send({ ...PARTITION, key: Buffer.from(key), value })))
       }
     } finally {
       producer.abort()
@@ -114,10 +105,7 @@ export class Ledger {
   }
 }
 
-async function succeedsUnless(
-  expected: KafkaError['error'],
-  request: Promise<unknown>,
-): Promise<boolean> {
+async function succeedsUnless(expected: KafkaError['error'], request: Promise<unknown>): Promise<boolean> {
   try {
     await request
     return true

@@ -72,8 +72,7 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
     if (problem !== undefined) note('error', quota, `not copied: ${problem}`)
     else if (here !== undefined && !ledger.has(itemOf(here)))
       note('warning', quota, `not copied: it was set to ${here.value} here`)
-    else if (!isFollowed)
-      note('warning', quota, 'not copied: quotas are not followed after a promotion')
+    else if (!isFollowed) note('warning', quota, 'not copied: quotas are not followed after a promotion')
     else if (namesPending) note('warning', quota, PENDING)
     else changed.push(quota)
   }
@@ -93,9 +92,7 @@ export async function syncQuotas(scope: LinkScope, options: SyncOptions): Promis
   for (const [quota, reason] of [...unset, ...kept]) note('error', quota, reason)
   if (!dryRun && isFollowed) {
     // A value that could not be replaced stays the link's.
-    const replaced = new Set(
-      [...changed, ...removed].filter((one) => !unset.has(one) && !kept.has(one)).map(keyOf),
-    )
+    const replaced = new Set([...changed, ...removed].filter((one) => !unset.has(one) && !kept.has(one)).map(keyOf))
     const staying = [...present.values()].filter((one) => !replaced.has(keyOf(one)))
     await ledger.keepOnly([...source.values(), ...staying].map(itemOf))
   }
@@ -116,11 +113,9 @@ async function alter(
         entity: partsOf(entity),
         ops: [{ key, value, remove }],
       }))
-      return (await connection.request(alterClientQuotas, () => ({ entries, validateOnly })))
-        .entries
+      return (await connection.request(alterClientQuotas, () => ({ entries, validateOnly }))).entries
     })
-    for (const [quota, reason] of await needing('AlterConfigs on this cluster', sent))
-      refused.set(quota, reason)
+    for (const [quota, reason] of await needing('AlterConfigs on this cluster', sent)) refused.set(quota, reason)
   }
   return refused
 }

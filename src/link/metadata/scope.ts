@@ -6,8 +6,7 @@ import { LinkError, type LinkOptions } from '../link-types.ts'
 
 export type Clusters = Pick<LinkOptions, 'source' | 'destination'>
 
-export interface LinkScope
-  extends Clusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
+export interface LinkScope extends Clusters, Pick<LinkOptions, 'includesTopic' | 'includesGroup' | 'selection'> {
   readonly sourceClusterId: string
 }
 
@@ -35,11 +34,9 @@ export async function needing<T>(acl: string, request: Promise<T>): Promise<T> {
   try {
     return await request
   } catch (error) {
-    if (!(error instanceof KafkaError) || !error.error.endsWith('_AUTHORIZATION_FAILED'))
-      throw error
+    if (!(error instanceof KafkaError) || !error.error.endsWith('_AUTHORIZATION_FAILED')) throw error
     throw new LinkError(`the link's user needs an ACL that allows ${acl}`, { cause: error })
   }
 }
 
-export const PENDING =
-  'not copied, because the link has copied none of this kind; "chronik link start" does'
+export const PENDING = 'not copied, because the link has copied none of this kind; "chronik link start" does'

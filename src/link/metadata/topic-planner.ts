@@ -8,12 +8,7 @@ import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retrying } from '../../client/retrying.ts'
 import type { TopicPlan } from '../link-types.ts'
-import {
-  type DestinationSettings,
-  usesTiering,
-  translateConfigs,
-  type Translation,
-} from './config-translation.ts'
+import { type DestinationSettings, usesTiering, translateConfigs, type Translation } from './config-translation.ts'
 import { type Clusters, needing } from './scope.ts'
 
 /** The defaults come from every node, so they are not read for every plan. */
@@ -21,41 +16,29 @@ const DEFAULTS_REUSE_MS = 60_000
 
 export class TopicPlanner {
   readonly #clusters: Clusters
-  #known:
-    | { readonly defaults: DestinationSettings['defaults']; readonly untilMs: number }
-    | undefined
+  #known: { readonly defaults: DestinationSettings['defaults']; readonly untilMs: number } | undefined
 
   constructor(clusters: Clusters) {
     this.#clusters = clusters
   }
 
   /** A text says why the topic can't be linked; a deleted topic is left out. Throws LinkError, KafkaError, RequestError. */
-  async plan(
-    topics: readonly { readonly name: string }[],
-  ): Promise<Map<string, (TopicPlan & Translation) | string>> {
+  async plan(topics: readonly { readonly name: string }[]): Promise<Map<string, (TopicPlan & Translation) | string>> {
     const { source, destination } = this.#clusters
     const described = await configsOfTopics(
       source,
       topics.map(({ name }) => name),
     )
-    const needsTiering = [...described.values()].some(
-      (entries) => Array.isArray(entries) && usesTiering(entries),
-    )
+    const needsTiering = [...described.values()].some((entries) => Array.isArray(entries) && usesTiering(entries))
     const here = {
       defaults: await this.#defaults(),
       hasTieredStorage: needsTiering && (await hasTieredStorage(destination)),
     }
     return new Map(
       Array.from(described, ([name, entries]) => {
-        const translation =
-          entries instanceof KafkaError
-            ? unreadableReason(entries)
-            : translateConfigs(entries, here)
+        const translation = entries instanceof KafkaError ? unreadableReason(entries) : translateConfigs(entries, here)
         // The source's replication factor means something else here: a Raft group of two survives no failure.
-        return [
-          name,
-          typeof translation === 'string' ? translation : { ...translation, replicationFactor: -1 },
-        ]
+        return [name, typeof translation === 'string' ? translation : { ...translation, replicationFactor: -1 }]
       }),
     )
   }
@@ -69,9 +52,7 @@ export class TopicPlanner {
         const asked = nodes.map((node) => readTopicDefaults(destination, node))
         // A node that is down must not hold back the topics. The next reading includes it again.
         await Promise.any(asked).catch(() => Promise.all(asked))
-        return (await Promise.allSettled(asked)).flatMap((one) =>
-          one.status === 'fulfilled' ? [one.value] : [],
-        )
+        return (await Promise.allSettled(asked)).flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []))
       })
       const defaults = await needing('DescribeConfigs on this cluster', read)
       this.#known = { defaults, untilMs: nowMs + DEFAULTS_REUSE_MS }

@@ -5,12 +5,7 @@ import type { LinkProblem } from '../../base/link-report.ts'
 import { sleepBy } from '../../client/client-env.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
 import { LinkRun } from '../link-run.ts'
-import {
-  type LinkedTopic,
-  type Obstacle,
-  type PromoteOptions,
-  PromotionRefused,
-} from '../link-types.ts'
+import { type LinkedTopic, type Obstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
 import { groupsFailure, type SourceSample, stoppedObstacle } from './source-watch.ts'
 
 const POLL_MS = 50
@@ -27,11 +22,7 @@ export class Drain {
   constructor(options: PromoteOptions, links: readonly LinkedTopic[]) {
     const names = new Set(links.map(({ name }) => name))
     this.#options = options
-    this.#run = new LinkRun({
-      ...options,
-      includesTopic: (name) => names.has(name),
-      isDraining: true,
-    })
+    this.#run = new LinkRun({ ...options, includesTopic: (name) => names.has(name), isDraining: true })
     this.#ended = this.#run.run().catch((error: unknown) => void (this.#failure = { error }))
   }
 
@@ -95,21 +86,14 @@ export class Drain {
   }
 
   #obstacleOf({ topic, partition, offset }: FoundOffset): Obstacle | undefined {
-    const obstacle = (kind: Obstacle['kind'], message: string) => ({
-      kind,
-      topic,
-      partition,
-      message,
-    })
+    const obstacle = (kind: Obstacle['kind'], message: string) => ({ kind, topic, partition, message })
     const copy = this.#run.copier.topics.get(topic)?.partitions[partition]
     const stopped = copy && stoppedObstacle(topic, copy.state)
     if (stopped !== undefined) return stopped
     const problem = this.#run.problemOf(topic) ?? copy?.delay
     if (problem !== undefined) return obstacle('behind', problem)
-    if (copy?.isOpen !== true)
-      return obstacle('behind', 'waiting for its leader in the destination')
-    if (copy.confirmedMs === -Infinity)
-      return obstacle('behind', 'waiting for its leader in the source')
+    if (copy?.isOpen !== true) return obstacle('behind', 'waiting for its leader in the destination')
+    if (copy.confirmedMs === -Infinity) return obstacle('behind', 'waiting for its leader in the source')
     const { highWatermark } = copy.cursor
     if (highWatermark > offset) {
       return obstacle(
@@ -118,10 +102,7 @@ export class Drain {
       )
     }
     if (copy.queue.end !== offset)
-      return obstacle(
-        'behind',
-        `the copy ends at offset ${copy.queue.end}, and the source at ${offset}`,
-      )
+      return obstacle('behind', `the copy ends at offset ${copy.queue.end}, and the source at ${offset}`)
     if (copy.owner.plan === undefined) return obstacle('behind', 'its configs are not copied yet')
     return copy.isReady ? obstacle('behind', 'its log start offset is not copied yet') : undefined
   }

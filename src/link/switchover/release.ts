@@ -2,12 +2,7 @@
 // the leaders seal their logs with abort markers, and the controller records where the sealed logs end.
 
 import { assert } from '../../base/assert.ts'
-import {
-  LinkPhase,
-  type PartitionLink,
-  unreportedPartition,
-  WITHOUT_SEALING,
-} from '../../base/topic-link.ts'
+import { LinkPhase, type PartitionLink, unreportedPartition, WITHOUT_SEALING } from '../../base/topic-link.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { byLeader, keyOf } from '../../client/partition-offsets.ts'
@@ -43,15 +38,10 @@ const SEAL: Step = {
 }
 
 /** A topic that is refused, or has an unavailable partition, does not hold back the others. Throws LinkError, KafkaError, RequestError. */
-export async function releaseTopics(
-  destination: Cluster,
-  chosen: readonly LinkedTopic[],
-): Promise<Released> {
+export async function releaseTopics(destination: Cluster, chosen: readonly LinkedTopic[]): Promise<Released> {
   const unfinished = new Map<string, string>()
   if (chosen.length === 0) return { promoted: [], aborted: [], unfinished }
-  const begun = await change(destination, chosen, unfinished, () => ({
-    action: LinkAction.beginPromotion,
-  }))
+  const begun = await change(destination, chosen, unfinished, () => ({ action: LinkAction.beginPromotion }))
   const ended = await runStep(destination, begun, END_COPY, unfinished)
   const sealed = await runStep(destination, ended, SEAL, unfinished)
   return {
@@ -81,12 +71,10 @@ async function runStep(
   )
   const ends: LogEnds = new Map()
   const errors = new Map<string, number>()
-  const failure = await findLogEnds(destination, topics, seals, { ends, errors }).catch(
-    (error: unknown) => {
-      if (!isOperatingError(error)) throw error
-      return error
-    },
-  )
+  const failure = await findLogEnds(destination, topics, seals, { ends, errors }).catch((error: unknown) => {
+    if (!isOperatingError(error)) throw error
+    return error
+  })
   const done = topics.flatMap((topic) => {
     const partitions = new Map<number, PartitionLink>()
     const reasons: string[] = []
@@ -94,26 +82,17 @@ async function runStep(
       const key = keyOf({ topic: topic.name, partition: before.index })
       const [end, code] = [ends.get(key), errors.get(key)]
       if (end !== undefined) partitions.set(before.index, stateAt(end, before))
-      else
-        reasons.push(
-          `partition ${before.index}: ${code === undefined ? reasonOf(failure) : errorName(code)}`,
-        )
+      else reasons.push(`partition ${before.index}: ${code === undefined ? reasonOf(failure) : errorName(code)}`)
     }
     if (reasons.length === 0) return { ...topic, partitions }
     unfinished.set(topic.name, reasons.join('; '))
     return []
   })
-  return change(destination, done, unfinished, ({ partitions }) => ({
-    action,
-    partitions: [...partitions.values()],
-  }))
+  return change(destination, done, unfinished, ({ partitions }) => ({ action, partitions: [...partitions.values()] }))
 }
 
 function partitionsOf({ partitionCount, partitions }: LinkedTopic): PartitionLink[] {
-  return Array.from(
-    { length: partitionCount },
-    (_, index) => partitions.get(index) ?? unreportedPartition(index),
-  )
+  return Array.from({ length: partitionCount }, (_, index) => partitions.get(index) ?? unreportedPartition(index))
 }
 
 /** Returns the topics whose change was accepted, and adds the others to `unfinished`. */
@@ -123,11 +102,7 @@ async function change(
   unfinished: Map<string, string>,
   changeOf: (topic: LinkedTopic) => Pick<AskedChange, 'action' | 'partitions'>,
 ): Promise<LinkedTopic[]> {
-  const changes = topics.map((topic) => ({
-    ...changeOf(topic),
-    name: topic.name,
-    topicId: topic.topicId,
-  }))
+  const changes = topics.map((topic) => ({ ...changeOf(topic), name: topic.name, topicId: topic.topicId }))
   const refusals = await alterLinks(destination, changes)
   for (const [name, { message }] of refusals) unfinished.set(name, message)
   return topics.filter(({ name }) => !refusals.has(name))
@@ -151,9 +126,7 @@ function findLogEnds(
   return retrying(destination, { timeoutMs: destination.requestTimeoutMs }, async (progressed) => {
     const known = ends.size
     await destination.refresh([...new Set(unanswered().map(({ topic }) => topic))])
-    const led = unanswered().filter(
-      ({ topic, partition }) => destination.leaderOf(topic, partition) !== undefined,
-    )
+    const led = unanswered().filter(({ topic, partition }) => destination.leaderOf(topic, partition) !== undefined)
     for (const one of unanswered()) errors.set(keyOf(one), ErrorCode.LEADER_NOT_AVAILABLE)
     for (const one of led) errors.delete(keyOf(one))
     const requests = Array.from(await byLeader(destination, led), async ([node, writes]) => {
@@ -163,8 +136,7 @@ function findLogEnds(
         const write = writes[i]!
         if (result.errorCode === ErrorCode.NONE) ends.set(keyOf(write), result.end)
         // No generation follows this one, so another command has finished the promotion.
-        else if (result.errorCode === ErrorCode.FENCED_STATE_EPOCH)
-          ends.set(keyOf(write), write.end)
+        else if (result.errorCode === ErrorCode.FENCED_STATE_EPOCH) ends.set(keyOf(write), write.end)
         else errors.set(keyOf(write), result.errorCode)
       }
     })
@@ -172,9 +144,7 @@ function findLogEnds(
     if (ends.size > known) progressed()
     await Promise.all(requests)
     // A partition that is refused for good must not end the wait for another one's election.
-    const codes = unanswered().map(
-      (one) => errors.get(keyOf(one)) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
-    )
+    const codes = unanswered().map((one) => errors.get(keyOf(one)) ?? ErrorCode.UNKNOWN_SERVER_ERROR)
     const code = codes.find((one) => isRetriable(one)) ?? codes[0]
     if (code !== undefined) throw new KafkaError(code, 'log ends of linked partitions')
   })

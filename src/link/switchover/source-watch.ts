@@ -20,13 +20,7 @@ import {
   TOPIC_RECREATED,
 } from '../copy/source-topics.ts'
 import { mapConcurrently } from '../inspect/batch-reader.ts'
-import {
-  type LinkedTopic,
-  LinkError,
-  type Obstacle,
-  type PromoteOptions,
-  PromotionRefused,
-} from '../link-types.ts'
+import { type LinkedTopic, LinkError, type Obstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
 
 /** What a round counts for at least. */
 const PAUSE_MS_MIN = 100
@@ -77,9 +71,7 @@ export class SourceWatch {
     const committed = all
       .filter(({ group }) => includesGroup(group))
       .map((group) => ({ ...group, topics: group.topics.filter(({ name }) => names.has(name)) }))
-    const places = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () =>
-      this.#partitions(),
-    )
+    const places = await retrying(source, { timeoutMs: source.requestTimeoutMs }, () => this.#partitions())
     const ends = await findOffsets(source, places)
     const stableEnds = await findOffsets(source, places, source.requestTimeoutMs, 'read_committed')
     return { ends, stableEnds, committed }
@@ -150,15 +142,12 @@ export class SourceWatch {
   /** By `keyOf`. Empty for a group that is gone, or of a type that the client can't describe. */
   #assignedIn(group: string): Promise<Set<string>> {
     const { source } = this.#options
-    return new Coordinator(source, group).call(
-      { timeoutMs: source.requestTimeoutMs },
-      async (connection) => {
-        const found = (await describeGroupsAt(connection, [group])).get(group)
-        if (found instanceof KafkaError && found.error !== 'GROUP_ID_NOT_FOUND') throw found
-        const members = found === undefined || found instanceof KafkaError ? [] : found.members
-        return new Set(members.flatMap(({ assignment }) => assignment.map(keyOf)))
-      },
-    )
+    return new Coordinator(source, group).call({ timeoutMs: source.requestTimeoutMs }, async (connection) => {
+      const found = (await describeGroupsAt(connection, [group])).get(group)
+      if (found instanceof KafkaError && found.error !== 'GROUP_ID_NOT_FOUND') throw found
+      const members = found === undefined || found instanceof KafkaError ? [] : found.members
+      return new Set(members.flatMap(({ assignment }) => assignment.map(keyOf)))
+    })
   }
 
   async #partitions(): Promise<{ topic: string; partition: number; at: 'end' }[]> {
@@ -184,10 +173,7 @@ export function groupsFailure(failed: ReadonlyMap<string, string>): LinkError {
 }
 
 /** What no waiting removes, as far as the stored state and the source's metadata show it. */
-export function lastingObstacles(
-  link: LinkedTopic,
-  { clusterId, topics, unreadable }: SourceTopics,
-): Obstacle[] {
+export function lastingObstacles(link: LinkedTopic, { clusterId, topics, unreadable }: SourceTopics): Obstacle[] {
   const { name: topic, sourceClusterId } = link
   if (sourceClusterId !== clusterId) {
     const message = `it is linked to cluster ${sourceClusterId}, but the given source is cluster ${clusterId}`
@@ -212,9 +198,7 @@ export function lastingObstacles(
 export function stoppedObstacle(topic: string, state: PartitionLink): Obstacle | undefined {
   const obstacle = { kind: 'stopped', topic, partition: state.index } as const
   if (isStoppedForGood(state)) return { ...obstacle, message: state.stopped! }
-  return state.mayLackTombstones
-    ? { ...obstacle, message: `${COMPACTED_UNREAD}. ${STOPPED_ADVICE}` }
-    : undefined
+  return state.mayLackTombstones ? { ...obstacle, message: `${COMPACTED_UNREAD}. ${STOPPED_ADVICE}` } : undefined
 }
 
 function offsetsOf({ committed }: SourceSample) {

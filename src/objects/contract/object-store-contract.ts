@@ -27,10 +27,7 @@ export function objectStoreContract(name: string, withStore: WithStore): void {
 
 type Check = (what: string, body: (store: ObjectStore) => Promise<void>) => void
 
-export async function failsAs(
-  code: ObjectStoreErrorCode,
-  promise: Promise<unknown>,
-): Promise<void> {
+export async function failsAs(code: ObjectStoreErrorCode, promise: Promise<unknown>): Promise<void> {
   await assert.rejects(promise, (error) => {
     assert.ok(error instanceof ObjectStoreError, `expected ${code}, got ${String(error)}`)
     assert.equal(error.code, code, error.message)
@@ -53,13 +50,7 @@ function contentContract(check: Check): void {
       text(await store.get('topics/a/0/1-2-x.log', { from, to }))
     assert.equal(text(await store.get('topics/a/0/1-2-x.log')), '0123456789')
     assert.deepEqual(
-      [
-        await read(0, 1),
-        await read(3, 6),
-        await read(8, 100),
-        await read(10, 12),
-        await read(4, 4),
-      ],
+      [await read(0, 1), await read(3, 6), await read(8, 100), await read(10, 12), await read(4, 4)],
       ['0', '345', '89', '', ''],
     )
     await store.put('empty', objectBody(new Uint8Array()))
@@ -101,8 +92,7 @@ function contentContract(check: Check): void {
   })
 
   check('what is deleted is gone, and may have been so before', async (store) => {
-    for (const name of ['a/b/1', 'a/b/2', 'a/c'])
-      await store.put(name, objectBody(Buffer.from(name)))
+    for (const name of ['a/b/1', 'a/b/2', 'a/c']) await store.put(name, objectBody(Buffer.from(name)))
     await store.delete(['a/b/1', 'a/b/2', 'never/there'])
     await store.delete(['a/b/1'])
     await store.delete([])
@@ -154,21 +144,7 @@ function listContract(check: Check): void {
 
 function nameContract(check: Check): void {
   check('names that lead elsewhere are refused', async (store) => {
-    const names = [
-      '',
-      '/',
-      '/a',
-      'a/',
-      'a//b',
-      '.',
-      '..',
-      '../a',
-      'a/../b',
-      'a/./b',
-      '.a',
-      'a b',
-      'ä',
-    ]
+    const names = ['', '/', '/a', 'a/', 'a//b', '.', '..', '../a', 'a/../b', 'a/./b', '.a', 'a b', 'ä']
     for (const name of [...names, 'a\0b', 'a\\b', 'a?b', 'a%2fb', 'x'.repeat(251)]) {
       await failsAs('refused', store.put(name, objectBody(new Uint8Array(1))))
       await failsAs('refused', store.get(name))

@@ -38,12 +38,7 @@ export const FAILED_COMPLETIONS: readonly string[] = [
   `${DECLARATION}<Error><Co`,
 ]
 
-export function answerOddly(
-  server: TestS3,
-  request: TestS3Request,
-  odds: OddAnswers,
-  chance: Prng,
-): OutgoingAnswer {
+export function answerOddly(server: TestS3, request: TestS3Request, odds: OddAnswers, chance: Prng): OutgoingAnswer {
   // An oddity that is switched off draws nothing, so that it leaves the course of other seeds alone.
   const happens = (odd: keyof OddAnswers): boolean => odds[odd] > 0 && chance.chance(odds[odd])
   const { method, url } = request

@@ -79,11 +79,7 @@ export class SimS3 {
   }
 
   /** What a node with this env sees of the bucket. */
-  storeOf(
-    env: Env,
-    options: Partial<S3Options> = {},
-    keysFrom: (keys: S3Keys) => KeySource = fixedKeys,
-  ): ObjectStore {
+  storeOf(env: Env, options: Partial<S3Options> = {}, keysFrom: (keys: S3Keys) => KeySource = fixedKeys): ObjectStore {
     const client = new S3Client(
       {
         ...{ endpoint: `https://${this.#name}`, region: 'here', bucket: 'bucket', prefix: '' },

@@ -150,10 +150,7 @@ export class TestS3 {
         `<Contents><Key>${key.replaceAll('&', '&amp;')}</Key><LastModified>${isoTimeOf(modifiedMs)}</LastModified>` +
         `<ETag>&quot;x&quot;</ETag><Size>${bytes.length}</Size></Contents>`,
     )
-    const next =
-      page.length < all.length
-        ? `<NextContinuationToken>${page.at(-1)![0]}</NextContinuationToken>`
-        : ''
+    const next = page.length < all.length ? `<NextContinuationToken>${page.at(-1)![0]}</NextContinuationToken>` : ''
     const isTruncated = `<IsTruncated>${next !== ''}</IsTruncated>`
     return this.#told(
       200,
@@ -181,10 +178,7 @@ export class TestS3 {
       begunMs: this.options.nowMs(),
       parts: new Map(),
     })
-    return this.#told(
-      200,
-      `<InitiateMultipartUploadResult><UploadId>${id}</UploadId></InitiateMultipartUploadResult>`,
-    )
+    return this.#told(200, `<InitiateMultipartUploadResult><UploadId>${id}</UploadId></InitiateMultipartUploadResult>`)
   }
 
   #listUploads(): OutgoingAnswer {
@@ -192,10 +186,7 @@ export class TestS3 {
       ([id, { key, begunMs }]) =>
         `<Upload><Key>${key}</Key><UploadId>${id}</UploadId><Initiated>${isoTimeOf(begunMs)}</Initiated></Upload>`,
     )
-    return this.#told(
-      200,
-      `<ListMultipartUploadsResult>${uploads.join('')}</ListMultipartUploadsResult>`,
-    )
+    return this.#told(200, `<ListMultipartUploadsResult>${uploads.join('')}</ListMultipartUploadsResult>`)
   }
 
   #uploadPart(id: string, request: TestS3Request): OutgoingAnswer {
@@ -245,8 +236,7 @@ export class TestS3 {
   #checkSignature({ method, url, headers, body }: TestS3Request): void {
     const { keys, region, nowMs } = this.options
     const told = headers['authorization'] ?? ''
-    const [, id, scoped, names = ''] =
-      /Credential=([^/]+)\/\d+\/([^/]+)\/.*SignedHeaders=([^,]+),/.exec(told) ?? []
+    const [, id, scoped, names = ''] = /Credential=([^/]+)\/\d+\/([^/]+)\/.*SignedHeaders=([^,]+),/.exec(told) ?? []
     if (id !== keys.accessKeyId) throw new S3Answer(403, 'InvalidAccessKeyId')
     if (scoped !== region) {
       throw new S3Answer(400, 'AuthorizationHeaderMalformed', `<Region>${region}</Region>`)
@@ -274,11 +264,7 @@ export class TestS3 {
     }
   }
 
-  #told(
-    status: number,
-    text: string,
-    headers: Readonly<Record<string, string>> = {},
-  ): OutgoingAnswer {
+  #told(status: number, text: string, headers: Readonly<Record<string, string>> = {}): OutgoingAnswer {
     const date = isoTimeOf(this.options.nowMs())
     return { status, headers: { date, ...headers }, body: new TextEncoder().encode(text) }
   }
@@ -287,8 +273,6 @@ export class TestS3 {
 const etagOf = (bytes: Uint8Array): string => `"${createHash('md5').update(bytes).digest('hex')}"`
 
 function keptHeaders({ headers }: TestS3Request): Readonly<Record<string, string>> {
-  const kept = Object.entries(headers).filter(([name]) =>
-    /^x-amz-(meta-|server-side|storage)/.test(name),
-  )
+  const kept = Object.entries(headers).filter(([name]) => /^x-amz-(meta-|server-side|storage)/.test(name))
   return Object.fromEntries(kept.map(([name, value]) => [name, value ?? '']))
 }

@@ -62,5 +62,4 @@ export async function values(answer: FetchAnswer | Promise<FetchAnswer>): Promis
   return out
 }
 
-export const errorOf = async (answer: FetchAnswer | Promise<FetchAnswer>): Promise<number> =>
-  (await answer).error
+export const errorOf = async (answer: FetchAnswer | Promise<FetchAnswer>): Promise<number> => (await answer).error

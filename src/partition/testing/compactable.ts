@@ -55,11 +55,7 @@ export interface Entry {
   readonly timestampMs?: number
 }
 
-export function append(
-  log: StoredLog,
-  entries: readonly Entry[],
-  options: BatchOptions = {},
-): void {
+export function append(log: StoredLog, entries: readonly Entry[], options: BatchOptions = {}): void {
   const bytes = buildBatch(
     entries.map(({ key, value, timestampMs = COMPACTION_NOW }) => ({
       key: key === null ? null : Buffer.from(key),

@@ -50,6 +50,5 @@ export class OlderDouble implements OlderRecords {
 
   oldest = () => Promise.resolve([])
 
-  maxTimestampMs = () =>
-    Promise.resolve(Math.max(...this.#copy.segments().map(({ maxTimestampMs }) => maxTimestampMs)))
+  maxTimestampMs = () => Promise.resolve(Math.max(...this.#copy.segments().map(({ maxTimestampMs }) => maxTimestampMs)))
 }

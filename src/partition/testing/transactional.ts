@@ -31,11 +31,7 @@ export function sendBatch(partition: Partition, batch: Uint8Array, join?: Produc
 }
 
 /** A version 1 commit of producer 1, decided at `offset` of the coordinator's log. */
-export function endAt(
-  partition: Partition,
-  offset: number,
-  other: Partial<TransactionMarker> = {},
-) {
+export function endAt(partition: Partition, offset: number, other: Partial<TransactionMarker> = {}) {
   return partition.transactions.writeMarker({
     ...{ producerId: 1, producerEpoch: 0, committed: true, transactionVersion: 1 },
     ...{ position: { coordinatorEpoch: 1, offset }, leaderEpoch: partition.role.epoch },

@@ -17,11 +17,7 @@ import { StoreError } from '../../storage/store.ts'
 import { errorText, runLimited } from '../background.ts'
 import type { ProducerTracker } from '../producer-tracker.ts'
 import { readOrSkip } from '../saved-producers.ts'
-import {
-  type AbortedCheckpoint,
-  decodeAbortedCheckpoint,
-  encodeAbortedCheckpoint,
-} from './aborted-checkpoint.ts'
+import { type AbortedCheckpoint, decodeAbortedCheckpoint, encodeAbortedCheckpoint } from './aborted-checkpoint.ts'
 import { AbortedList, type AbortedListImage } from './aborted-list.ts'
 
 /** A restart scans at most about this much of a log that has transactions. */
@@ -101,9 +97,7 @@ export class AbortedIndex {
       if (list !== this.#list) return
       this.#reset()
       this.#failedAtMs = clock.monotonicMs()
-      logger.error('the aborted index could not be rebuilt from the log', {
-        error: errorText(error),
-      })
+      logger.error('the aborted index could not be rebuilt from the log', { error: errorText(error) })
     })
     return this.#loading
   }
@@ -235,8 +229,7 @@ export class AbortedIndex {
       this.#save()
     }
     const isCurrent = this.#generation === log.txnIndex.generation
-    if (isCurrent && tombstonesRemovedBelow === log.tombstonesRemovedBelow)
-      return this.#finishLoad()
+    if (isCurrent && tombstonesRemovedBelow === log.tombstonesRemovedBelow) return this.#finishLoad()
     // A repair or a compaction changed the bytes under the scan.
     this.#reset()
     void this.load()
@@ -271,8 +264,7 @@ export class AbortedIndex {
     this.#next = header.nextOffsetAt(batches, last)
     this.#bytesSinceSave += batches.length
     if (!this.#isUsed) return
-    this.#isSaveDue ||=
-      this.#bytesSinceSave >= CHECKPOINT_BYTES || this.#batchesSinceSave >= CHECKPOINT_BATCHES
+    this.#isSaveDue ||= this.#bytesSinceSave >= CHECKPOINT_BYTES || this.#batchesSinceSave >= CHECKPOINT_BATCHES
   }
 
   #observeTransactional(batches: Uint8Array, at: number): void {
@@ -322,9 +314,7 @@ export class AbortedIndex {
       })
       if (isSaved) list.markSaved(image)
     } catch (error) {
-      this.#options.logger.error('the aborted index could not be saved', {
-        error: errorText(error),
-      })
+      this.#options.logger.error('the aborted index could not be saved', { error: errorText(error) })
     }
     this.#isSaving = false
   }

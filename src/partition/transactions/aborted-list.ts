@@ -145,11 +145,7 @@ export class AbortedList {
     return file.buffer?.subarray(0, file.length) ?? this.#cache.get(file)
   }
 
-  async #searchOnDisk(
-    files: readonly IndexFile[],
-    from: Offset,
-    to: Offset,
-  ): Promise<TxnIndexEntry[]> {
+  async #searchOnDisk(files: readonly IndexFile[], from: Offset, to: Offset): Promise<TxnIndexEntry[]> {
     const found: TxnIndexEntry[][] = []
     for (const file of files) {
       found.push(searchTxnIndex(this.#inMemory(file) ?? (await this.#load(file)), from, to))

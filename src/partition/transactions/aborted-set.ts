@@ -32,10 +32,7 @@ export class AbortedSet {
  * Those of the transactions that have a batch in the chunks, by first offset. Compaction may have removed the marker of any other, and a
  * consumer that never meets the marker would discard that producer's later, committed records.
  */
-export function abortedAmong(
-  aborted: readonly AbortedRange[],
-  chunks: readonly Uint8Array[],
-): readonly AbortedRange[] {
+export function abortedAmong(aborted: readonly AbortedRange[], chunks: readonly Uint8Array[]): readonly AbortedRange[] {
   if (aborted.length === 0) return aborted
   const set = new AbortedSet(aborted)
   const present = new Set<AbortedRange>()

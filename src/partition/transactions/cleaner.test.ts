@@ -37,17 +37,12 @@ test('aborted records go at once, and a marker one horizon after the last batch 
       compactOnce(log, {
         ...{ upTo: log.end.offset, now: COMPACTION_NOW + afterMs, segmentBytes: 600 },
         ...{ deleteRetentionMs: 100, deleteHorizons: true, ...other },
-        transactions: {
-          abortedIn: () => ABORTED,
-          isRemembered: (_, at) => remembered.includes(at),
-        },
+        transactions: { abortedIn: () => ABORTED, isRemembered: (_, at) => remembered.includes(at) },
       }),
     )
     const found: string[] = []
     for (let from = asOffset(0); from < 9;) {
-      const read = await machine.do(
-        (async () => log.read({ from, below: asOffset(9), maxBytes: 1 }))(),
-      )
+      const read = await machine.do((async () => log.read({ from, below: asOffset(9), maxBytes: 1 }))())
       const batch = read.chunks[0]!
       if (markerAt(batch, 0) !== undefined) {
         assert.equal([...recordsOf(batch, 0)][0]?.timestampMs, NOW_MS)

@@ -5,14 +5,7 @@ import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchOf, configWith, fixture, request } from '../testing/fixture.ts'
-import {
-  dataBatch,
-  endAt,
-  fetchCommitted,
-  joinAt,
-  readCommitted,
-  sendBatch,
-} from '../testing/transactional.ts'
+import { dataBatch, endAt, fetchCommitted, joinAt, readCommitted, sendBatch } from '../testing/transactional.ts'
 
 const { NONE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = ErrorCode
 
@@ -53,10 +46,7 @@ test('a late marker does not end the next transaction', async () => {
   sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 20))
   const fenced = ErrorCode.TRANSACTION_COORDINATOR_FENCED
   assert.equal(await endAt(partition, 11), fenced)
-  assert.equal(
-    await endAt(partition, 21, { transactionVersion: 2 }),
-    ErrorCode.INVALID_PRODUCER_EPOCH,
-  )
+  assert.equal(await endAt(partition, 21, { transactionVersion: 2 }), ErrorCode.INVALID_PRODUCER_EPOCH)
   log.lead()
   assert.equal(await endAt(partition, 11, { leaderEpoch: 1 }), ErrorCode.FENCED_LEADER_EPOCH)
   assert.equal(await endAt(partition, 0, { position: { coordinatorEpoch: 0, offset: 99 } }), fenced)
@@ -90,10 +80,7 @@ test('a sequence from before the marker is no duplicate, and a failed join is no
   const { partition } = fixture()
   const failed = { kind: 'refused', error: NOT_ENOUGH_REPLICAS, message: null } as const
   assert.equal(sendBatch(partition, dataBatch(1, 'a'), failed), NOT_ENOUGH_REPLICAS)
-  assert.equal(
-    sendBatch(partition, dataBatch(1, 'b', 1), joinAt(partition, 10)),
-    NOT_ENOUGH_REPLICAS,
-  )
+  assert.equal(sendBatch(partition, dataBatch(1, 'b', 1), joinAt(partition, 10)), NOT_ENOUGH_REPLICAS)
   for (let i = 0; i < 7; i++) {
     const join = i === 0 ? joinAt(partition, 10) : undefined
     assert.equal(sendBatch(partition, dataBatch(1, 'a', i), join), NONE)

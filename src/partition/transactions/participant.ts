@@ -164,8 +164,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
 
   /** The marker of the producer's previous transaction often arrives while a join waits, and does not void it. */
   #isValid({ guard, position }: VerifiedJoin, producer: ProducerAtEpoch): boolean {
-    const isOfBatch =
-      guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
+    const isOfBatch = guard.producerId === producer.producerId && guard.producerEpoch === producer.producerEpoch
     if (!isOfBatch || guard.leaderEpoch !== this.#log.role.epoch) return false
     const { join, marker } = this.#orderOf(producer.producerId) ?? {}
     if (join !== undefined && isPositionBelow(position, join)) return false
@@ -243,10 +242,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
     const { join, marker: earlier } = this.#orderOf(marker.producerId) ?? {}
     const isLate = earlier !== undefined && isPositionBelow(position, earlier.position)
     const highest = isLate ? earlier.position : position
-    this.#setOrder(marker.producerId, {
-      join,
-      marker: { position: highest, offset: result.baseOffset },
-    })
+    this.#setOrder(marker.producerId, { join, marker: { position: highest, offset: result.baseOffset } })
     return result
   }
 

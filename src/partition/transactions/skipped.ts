@@ -5,11 +5,7 @@ import type { Partition } from '../partition.ts'
 import { countUndelivered } from './undelivered.ts'
 
 /** From `from` up to the high watermark. A lower bound, as `countUndelivered` is. */
-export function countSkipped(
-  partition: Partition,
-  from: number,
-  readCommitted: boolean,
-): Promise<number> {
+export function countSkipped(partition: Partition, from: number, readCommitted: boolean): Promise<number> {
   const { log, producers } = partition
   const end = log.highWatermark
   if (readCommitted) return partition.countUndelivered(asOffset(from), end)

@@ -15,10 +15,7 @@ const WITHOUT_MARKER = 0
 const WITH_MARKER = 1
 const WITH_UNKNOWN_SEQUENCE = 2
 
-export function encodeTransactions(
-  entries: readonly ProducerEntry[],
-  ledger: LedgerImage,
-): Uint8Array {
+export function encodeTransactions(entries: readonly ProducerEntry[], ledger: LedgerImage): Uint8Array {
   const out = new ByteWriter()
   for (const { marker } of entries) {
     if (marker === undefined) {
@@ -48,10 +45,7 @@ export function encodeTransactions(
 }
 
 /** Also gives the entries their markers. Undefined if the bytes are not such a section. */
-export function decodeTransactions(
-  bytes: Uint8Array,
-  entries: readonly ProducerEntry[],
-): LedgerImage | undefined {
+export function decodeTransactions(bytes: Uint8Array, entries: readonly ProducerEntry[]): LedgerImage | undefined {
   const input = new ByteReader(bytes)
   const offset = (): Offset => asOffset(input.i64())
   try {

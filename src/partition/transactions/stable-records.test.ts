@@ -38,9 +38,7 @@ function expected(steps: readonly { producerId: number; step: string | boolean }
   const values: string[] = []
   for (const [i, { producerId, step }] of steps.entries()) {
     if (typeof step === 'boolean') continue
-    const end = steps
-      .slice(i)
-      .find((one) => one.producerId === producerId && typeof one.step === 'boolean')
+    const end = steps.slice(i).find((one) => one.producerId === producerId && typeof one.step === 'boolean')
     if (end === undefined) break
     if (end.step === true) values.push(step)
   }
@@ -58,9 +56,7 @@ test('exactly the committed records, through restarts, snapshots, truncations an
       for (let i = 0; i < 6; i++) {
         const producerId = random.below(3)
         const step = random.below(2) === 0 ? `v${round}.${i}` : random.below(2) === 0
-        log.append(
-          typeof step === 'string' ? dataBatch(producerId, step) : markerBatch(producerId, step),
-        )
+        log.append(typeof step === 'string' ? dataBatch(producerId, step) : markerBatch(producerId, step))
         steps.push({ producerId, step })
       }
       if (random.below(2) === 0) partition.producers.snapshotWanted()
@@ -110,10 +106,7 @@ test('nothing is shown while the state is loading, and listeners are woken when 
 test('an installed replica knows the aborts between its first batch and its snapshot', async () => {
   const { log: source, partition: leader } = mixed()
   const log = new ReplicatedLogDouble({ follower: true })
-  await log.snapshots.adopt(
-    source.logEnd,
-    encodeProducerSnapshot(leader.producers.state, Level.TRANSACTIONS),
-  )
+  await log.snapshots.adopt(source.logEnd, encodeProducerSnapshot(leader.producers.state, Level.TRANSACTIONS))
   const { chunks } = source.read({ from: asOffset(0), below: source.logEnd.offset, maxBytes: 1e6 })
   for (const chunk of chunks) log.replicate(chunk, asLeaderEpoch(1))
   log.lead()
@@ -259,10 +252,7 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
   await fixture({ log }).partition.stable.load()
   await turn()
   const { state } = partition.producers
-  const snapshot = fixtureFile(
-    'producer-snapshot-v3',
-    encodeProducerSnapshot(state, Level.TRANSACTIONS),
-  )
+  const snapshot = fixtureFile('producer-snapshot-v3', encodeProducerSnapshot(state, Level.TRANSACTIONS))
   assert.deepEqual(decodeProducerImage(snapshot), {
     entries: [...state.entries()],
     ledger: {

@@ -83,10 +83,7 @@ export class StableRecords {
   }
 
   /** The aborted transactions that have a batch in what was read at `from`, by first offset. Fails as `abortedIn` does. */
-  abortedOf(
-    from: Offset,
-    { chunks, next }: StoredBytes,
-  ): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
+  abortedOf(from: Offset, { chunks, next }: StoredBytes): readonly AbortedRange[] | Promise<readonly AbortedRange[]> {
     if (this.#hasNoTransactionsFrom(from) || !chunks.some(hasTransactionalBatch)) return NONE
     if ((this.lastStableOffset ?? -1) < next) {
       void this.load()

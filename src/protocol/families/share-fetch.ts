@@ -3,7 +3,4 @@
 import { shareAcknowledge } from '../messages/share-acknowledge.ts'
 import { shareFetch } from '../messages/share-fetch.ts'
 
-export const SHARE_FETCH_APIS = {
-  ShareFetch: shareFetch,
-  ShareAcknowledge: shareAcknowledge,
-} as const
+export const SHARE_FETCH_APIS = { ShareFetch: shareFetch, ShareAcknowledge: shareAcknowledge } as const

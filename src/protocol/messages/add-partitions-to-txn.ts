@@ -17,16 +17,10 @@ const transaction = struct([
 
 const topicResult = struct([
   field('name', string),
-  field(
-    'resultsByPartition',
-    array(struct([field('partitionIndex', int32), field('partitionErrorCode', int16)])),
-  ),
+  field('resultsByPartition', array(struct([field('partitionIndex', int32), field('partitionErrorCode', int16)]))),
 ])
 
-const transactionResult = struct([
-  field('transactionalId', string),
-  field('topicResults', array(topicResult)),
-])
+const transactionResult = struct([field('transactionalId', string), field('topicResults', array(topicResult))])
 
 export const addPartitionsToTxn = api({
   name: 'AddPartitionsToTxn',

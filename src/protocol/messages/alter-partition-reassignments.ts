@@ -21,19 +21,13 @@ export const alterPartitionReassignments = api({
   request: struct([
     field('timeoutMs', int32, { default: 60_000 }),
     field('allowReplicationFactorChange', bool, { since: 1, default: true }),
-    field(
-      'topics',
-      array(struct([field('name', string), field('partitions', array(reassignablePartition))])),
-    ),
+    field('topics', array(struct([field('name', string), field('partitions', array(reassignablePartition))]))),
   ]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
     field('allowReplicationFactorChange', bool, { since: 1, default: true, ignorable: true }),
     field('errorCode', int16),
     field('errorMessage', nullable(string)),
-    field(
-      'responses',
-      array(struct([field('name', string), field('partitions', array(partitionResponse))])),
-    ),
+    field('responses', array(struct([field('name', string), field('partitions', array(partitionResponse))]))),
   ]),
 })

@@ -9,14 +9,9 @@ const partitionResult = struct([field('partitionIndex', int32), field('errorCode
 export const alterReplicaLogDirs = api({
   name: 'AlterReplicaLogDirs',
   versions: [1, 2],
-  request: struct([
-    field('dirs', array(struct([field('path', string), field('topics', array(topic))]))),
-  ]),
+  request: struct([field('dirs', array(struct([field('path', string), field('topics', array(topic))])))]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
-    field(
-      'results',
-      array(struct([field('topicName', string), field('partitions', array(partitionResult))])),
-    ),
+    field('results', array(struct([field('topicName', string), field('partitions', array(partitionResult))]))),
   ]),
 })

@@ -1,27 +1,11 @@
 // AlterShareGroupOffsets (key 91): sets the start offsets of a share group without members.
 
 import { api } from '../message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
-const requestPartition = struct([
-  field('partitionIndex', int32),
-  field('startOffset', int64Clamped),
-])
+const requestPartition = struct([field('partitionIndex', int32), field('startOffset', int64Clamped)])
 
-const requestTopic = struct([
-  field('topicName', string),
-  field('partitions', array(requestPartition)),
-])
+const requestTopic = struct([field('topicName', string), field('partitions', array(requestPartition))])
 
 const responsePartition = struct([
   field('partitionIndex', int32),

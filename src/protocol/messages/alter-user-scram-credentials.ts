@@ -31,8 +31,5 @@ export const alterUserScramCredentials = api({
     field('deletions', array(scramCredentialDeletion)),
     field('upsertions', array(scramCredentialUpsertion)),
   ]),
-  response: struct([
-    field('throttleTimeMs', int32),
-    field('results', array(alterUserScramCredentialsResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32), field('results', array(alterUserScramCredentialsResult))]),
 })

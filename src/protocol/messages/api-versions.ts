@@ -4,29 +4,11 @@
 // expects (KIP-1242).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
-const apiVersion = struct([
-  field('apiKey', int16),
-  field('minVersion', int16),
-  field('maxVersion', int16),
-])
+const apiVersion = struct([field('apiKey', int16), field('minVersion', int16), field('maxVersion', int16)])
 
-const supportedFeatureKey = struct([
-  field('name', string),
-  field('minVersion', int16),
-  field('maxVersion', int16),
-])
+const supportedFeatureKey = struct([field('name', string), field('minVersion', int16), field('maxVersion', int16)])
 
 const finalizedFeatureKey = struct([
   field('name', string),
@@ -48,12 +30,7 @@ export const apiVersions = api({
     field('apiKeys', array(apiVersion)),
     field('throttleTimeMs', int32, { since: 1, ignorable: true }),
     field('supportedFeatures', array(supportedFeatureKey), { since: 3, tag: 0, ignorable: true }),
-    field('finalizedFeaturesEpoch', int64Clamped, {
-      since: 3,
-      tag: 1,
-      default: -1,
-      ignorable: true,
-    }),
+    field('finalizedFeaturesEpoch', int64Clamped, { since: 3, tag: 1, default: -1, ignorable: true }),
     field('finalizedFeatures', array(finalizedFeatureKey), { since: 3, tag: 2, ignorable: true }),
     field('zkMigrationReady', bool, { since: 3, tag: 3, default: false, ignorable: true }),
   ]),

@@ -2,24 +2,9 @@
 // (KIP-848). Version 1: each member's type, 0 for classic and 1 for consumer (KIP-1099).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  int8,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, int8, nullable, string, struct, uuid } from '../schema.ts'
 
-const topicPartitions = struct([
-  field('topicId', uuid),
-  field('topicName', string),
-  field('partitions', array(int32)),
-])
+const topicPartitions = struct([field('topicId', uuid), field('topicName', string), field('partitions', array(int32))])
 
 const assignment = struct([field('topicPartitions', array(topicPartitions))])
 
@@ -52,12 +37,6 @@ const describedGroup = struct([
 export const consumerGroupDescribe = api({
   name: 'ConsumerGroupDescribe',
   versions: [0, 1],
-  request: struct([
-    field('groupIds', array(string)),
-    field('includeAuthorizedOperations', bool, { default: false }),
-  ]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('groups', array(describedGroup)),
-  ]),
+  request: struct([field('groupIds', array(string)), field('includeAuthorizedOperations', bool, { default: false })]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('groups', array(describedGroup))]),
 })

@@ -29,8 +29,6 @@ export const consumerGroupHeartbeat = api({
     field('memberId', nullable(string), { default: null }),
     field('memberEpoch', int32, { default: 0 }),
     field('heartbeatIntervalMs', int32, { default: 0 }),
-    field('assignment', nullable(struct([field('topicPartitions', array(topicPartitions))])), {
-      default: null,
-    }),
+    field('assignment', nullable(struct([field('topicPartitions', array(topicPartitions))])), { default: null }),
   ]),
 })

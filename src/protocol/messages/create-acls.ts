@@ -13,10 +13,7 @@ const aclCreation = struct([
   field('permissionType', int8),
 ])
 
-const aclCreationResult = struct([
-  field('errorCode', int16),
-  field('errorMessage', nullable(string)),
-])
+const aclCreationResult = struct([field('errorCode', int16), field('errorMessage', nullable(string))])
 
 export const createAcls = api({
   name: 'CreateAcls',

@@ -1,17 +1,7 @@
 // CreateDelegationToken (key 38): a token by which others log in as its owner for a while (KIP-48).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bytes,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-} from '../schema.ts'
+import { array, bytes, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const creatableRenewers = struct([field('principalType', string), field('principalName', string)])
 

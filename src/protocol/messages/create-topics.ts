@@ -3,23 +3,9 @@
 // (KIP-599); 7: topic ids.
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  int8,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, int8, nullable, string, struct, uuid } from '../schema.ts'
 
-const creatableReplicaAssignment = struct([
-  field('partitionIndex', int32),
-  field('brokerIds', array(int32)),
-])
+const creatableReplicaAssignment = struct([field('partitionIndex', int32), field('brokerIds', array(int32))])
 
 const creatableTopicConfig = struct([field('name', string), field('value', nullable(string))])
 
@@ -58,8 +44,5 @@ export const createTopics = api({
     field('timeoutMs', int32, { default: 60000 }),
     field('validateOnly', bool, { default: false }),
   ]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('topics', array(creatableTopicResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('topics', array(creatableTopicResult))]),
 })

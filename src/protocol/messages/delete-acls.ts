@@ -35,8 +35,5 @@ export const deleteAcls = api({
   name: 'DeleteAcls',
   versions: [1, 3],
   request: struct([field('filters', array(deleteAclsFilter))]),
-  response: struct([
-    field('throttleTimeMs', int32),
-    field('filterResults', array(deleteAclsFilterResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32), field('filterResults', array(deleteAclsFilterResult))]),
 })

@@ -13,8 +13,5 @@ export const deleteGroups = api({
   name: 'DeleteGroups',
   versions: [0, 3],
   request: struct([field('groupsNames', array(string))]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('results', array(deletableGroupResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('results', array(deletableGroupResult))]),
 })

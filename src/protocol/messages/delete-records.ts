@@ -3,15 +3,9 @@
 import { api } from '../message.ts'
 import { array, field, int16, int32, int64Clamped, string, struct } from '../schema.ts'
 
-const deleteRecordsPartition = struct([
-  field('partitionIndex', int32),
-  field('offset', int64Clamped),
-])
+const deleteRecordsPartition = struct([field('partitionIndex', int32), field('offset', int64Clamped)])
 
-const deleteRecordsTopic = struct([
-  field('name', string),
-  field('partitions', array(deleteRecordsPartition)),
-])
+const deleteRecordsTopic = struct([field('name', string), field('partitions', array(deleteRecordsPartition))])
 
 const deleteRecordsPartitionResult = struct([
   field('partitionIndex', int32),
@@ -28,8 +22,5 @@ export const deleteRecords = api({
   name: 'DeleteRecords',
   versions: [0, 2],
   request: struct([field('topics', array(deleteRecordsTopic)), field('timeoutMs', int32)]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('topics', array(deleteRecordsTopicResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('topics', array(deleteRecordsTopicResult))]),
 })

@@ -13,10 +13,7 @@ const responseTopic = struct([
 export const deleteShareGroupOffsets = api({
   name: 'DeleteShareGroupOffsets',
   versions: [0, 0],
-  request: struct([
-    field('groupId', string),
-    field('topics', array(struct([field('topicName', string)]))),
-  ]),
+  request: struct([field('groupId', string), field('topics', array(struct([field('topicName', string)])))]),
   response: struct([
     field('throttleTimeMs', int32, { default: 0 }),
     field('errorCode', int16),

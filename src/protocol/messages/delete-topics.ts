@@ -4,10 +4,7 @@
 import { api } from '../message.ts'
 import { array, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
-const deleteTopicState = struct([
-  field('name', nullable(string), { default: null }),
-  field('topicId', uuid),
-])
+const deleteTopicState = struct([field('name', nullable(string), { default: null }), field('topicId', uuid)])
 
 const deletableTopicResult = struct([
   field('name', nullable(string), { nullableSince: 6 }),
@@ -24,8 +21,5 @@ export const deleteTopics = api({
     field('topicNames', array(string), { until: 5, ignorable: true }),
     field('timeoutMs', int32),
   ]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('responses', array(deletableTopicResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('responses', array(deletableTopicResult))]),
 })

@@ -1,24 +1,9 @@
 // DescribeClientQuotas (key 48): the quotas of users, client ids and addresses that match a filter (KIP-546).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  float64,
-  int16,
-  int32,
-  int8,
-  nullable,
-  string,
-  struct,
-} from '../schema.ts'
+import { array, bool, field, float64, int16, int32, int8, nullable, string, struct } from '../schema.ts'
 
-const componentData = struct([
-  field('entityType', string),
-  field('matchType', int8),
-  field('match', nullable(string)),
-])
+const componentData = struct([field('entityType', string), field('matchType', int8), field('match', nullable(string))])
 
 const entityData = struct([field('entityType', string), field('entityName', nullable(string))])
 

@@ -10,11 +10,7 @@ const describeConfigsResource = struct([
   field('configurationKeys', nullable(array(string))),
 ])
 
-const describeConfigsSynonym = struct([
-  field('name', string),
-  field('value', nullable(string)),
-  field('source', int8),
-])
+const describeConfigsSynonym = struct([field('name', string), field('value', nullable(string)), field('source', int8)])
 
 const describeConfigsResourceResult = struct([
   field('name', string),
@@ -43,8 +39,5 @@ export const describeConfigs = api({
     field('includeSynonyms', bool, { default: false }),
     field('includeDocumentation', bool, { since: 3, default: false }),
   ]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('results', array(describeConfigsResult)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('results', array(describeConfigsResult))]),
 })

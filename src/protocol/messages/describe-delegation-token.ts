@@ -1,17 +1,7 @@
 // DescribeDelegationToken (key 41): the tokens that there are (KIP-48).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bytes,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-} from '../schema.ts'
+import { array, bytes, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const principal = struct([field('principalType', string), field('principalName', string)])
 

@@ -27,10 +27,7 @@ const describedGroup = struct([
 export const describeGroups = api({
   name: 'DescribeGroups',
   versions: [0, 6],
-  request: struct([
-    field('groups', array(string)),
-    field('includeAuthorizedOperations', bool, { since: 3 }),
-  ]),
+  request: struct([field('groups', array(string)), field('includeAuthorizedOperations', bool, { since: 3 })]),
   response: struct([
     field('throttleTimeMs', int32, { since: 1, ignorable: true }),
     field('groups', array(describedGroup)),

@@ -2,17 +2,7 @@
 // error of the whole request; 4: size of the volume; 5: cordoned directories (KIP-1066).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct } from '../schema.ts'
 
 const describableLogDirTopic = struct([field('topic', string), field('partitions', array(int32))])
 
@@ -36,10 +26,7 @@ const describeLogDirsPartition = struct([
   field('tier', describeLogDirsTier, { since: 2, tag: TIER_TAG, ignorable: true }),
 ])
 
-const describeLogDirsTopic = struct([
-  field('name', string),
-  field('partitions', array(describeLogDirsPartition)),
-])
+const describeLogDirsTopic = struct([field('name', string), field('partitions', array(describeLogDirsPartition))])
 
 const describeLogDirsResult = struct([
   field('errorCode', int16),

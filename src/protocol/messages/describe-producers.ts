@@ -22,19 +22,9 @@ const describeProducersPartition = struct([
 export const describeProducers = api({
   name: 'DescribeProducers',
   versions: [0, 0],
-  request: struct([
-    field(
-      'topics',
-      array(struct([field('name', string), field('partitionIndexes', array(int32))])),
-    ),
-  ]),
+  request: struct([field('topics', array(struct([field('name', string), field('partitionIndexes', array(int32))])))]),
   response: struct([
     field('throttleTimeMs', int32),
-    field(
-      'topics',
-      array(
-        struct([field('name', string), field('partitions', array(describeProducersPartition))]),
-      ),
-    ),
+    field('topics', array(struct([field('name', string), field('partitions', array(describeProducersPartition))]))),
   ]),
 })

@@ -42,10 +42,7 @@ const quorumPartition = struct([
 
 const quorumNode = struct([
   field('nodeId', int32),
-  field(
-    'listeners',
-    array(struct([field('name', string), field('host', string), field('port', uint16)])),
-  ),
+  field('listeners', array(struct([field('name', string), field('host', string), field('port', uint16)]))),
 ])
 
 export const describeQuorum = api({
@@ -55,10 +52,7 @@ export const describeQuorum = api({
   response: struct([
     field('errorCode', int16),
     field('errorMessage', nullable(string), { since: 2, default: null, ignorable: true }),
-    field(
-      'topics',
-      array(struct([field('topicName', string), field('partitions', array(quorumPartition))])),
-    ),
+    field('topics', array(struct([field('topicName', string), field('partitions', array(quorumPartition))]))),
     field('nodes', array(quorumNode), { since: 2, default: [], ignorable: true }),
   ]),
 })

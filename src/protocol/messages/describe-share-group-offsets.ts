@@ -1,24 +1,11 @@
 // DescribeShareGroupOffsets (key 90): the start offsets of share groups; null topics ask for all. 1: the lag (KIP-1226).
 
 import { api } from '../message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const requestTopic = struct([field('topicName', string), field('partitions', array(int32))])
 
-const requestGroup = struct([
-  field('groupId', string),
-  field('topics', nullable(array(requestTopic))),
-])
+const requestGroup = struct([field('groupId', string), field('topics', nullable(array(requestTopic)))])
 
 const responsePartition = struct([
   field('partitionIndex', int32),
@@ -53,8 +40,5 @@ export const describeShareGroupOffsets = api({
   name: 'DescribeShareGroupOffsets',
   versions: [0, 1],
   request: struct([field('groups', array(requestGroup))]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('groups', array(responseGroup)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('groups', array(responseGroup))]),
 })

@@ -18,8 +18,5 @@ export const describeTransactions = api({
   name: 'DescribeTransactions',
   versions: [0, 0],
   request: struct([field('transactionalIds', array(string))]),
-  response: struct([
-    field('throttleTimeMs', int32),
-    field('transactionStates', array(transactionState)),
-  ]),
+  response: struct([field('throttleTimeMs', int32), field('transactionStates', array(transactionState))]),
 })

@@ -12,10 +12,7 @@ const partitionResult = struct([
   field('errorMessage', nullable(string), { default: null }),
 ])
 
-const replicaElectionResult = struct([
-  field('topic', string),
-  field('partitionResult', array(partitionResult)),
-])
+const replicaElectionResult = struct([field('topic', string), field('partitionResult', array(partitionResult))])
 
 export const electLeaders = api({
   name: 'ElectLeaders',

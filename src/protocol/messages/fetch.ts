@@ -59,15 +59,9 @@ const leaderIdAndEpoch = struct([
   field('leaderEpoch', int32, { default: -1 }),
 ])
 
-const snapshotId = struct([
-  field('endOffset', int64Clamped, { default: -1 }),
-  field('epoch', int32, { default: -1 }),
-])
+const snapshotId = struct([field('endOffset', int64Clamped, { default: -1 }), field('epoch', int32, { default: -1 })])
 
-const abortedTransaction = struct([
-  field('producerId', int64Exact),
-  field('firstOffset', int64Clamped),
-])
+const abortedTransaction = struct([field('producerId', int64Exact), field('firstOffset', int64Clamped)])
 
 const partitionData = struct([
   field('partitionIndex', int32),

@@ -13,8 +13,5 @@ export const heartbeat = api({
     field('memberId', string),
     field('groupInstanceId', nullable(string), { since: 3, default: null }),
   ]),
-  response: struct([
-    field('throttleTimeMs', int32, { since: 1, ignorable: true }),
-    field('errorCode', int16),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { since: 1, ignorable: true }), field('errorCode', int16)]),
 })

@@ -26,10 +26,7 @@ const partitionLink = struct([
   field('mayLackTombstones', bool),
   field('stopped', nullable(string)),
   field('epochs', array(struct([field('epoch', int32), field('startOffset', int64)]))),
-  field(
-    'anchor',
-    nullable(struct([field('offset', int64), field('crc', uint32), field('recordCount', int32)])),
-  ),
+  field('anchor', nullable(struct([field('offset', int64), field('crc', uint32), field('recordCount', int32)]))),
   field('copiedEnd', int64, { tag: 0, default: -1 }),
 ])
 
@@ -81,10 +78,7 @@ export const describeLinksApi = api({
   response: struct([
     THROTTLE,
     field('errorCode', int16),
-    field(
-      'topics',
-      array(struct([field('name', string), field('partitionCount', int32), ...TOPIC_LINK_FIELDS])),
-    ),
+    field('topics', array(struct([field('name', string), field('partitionCount', int32), ...TOPIC_LINK_FIELDS]))),
     field('reports', array(struct(LINK_REPORT_FIELDS)), { tag: 0 }),
   ]),
 })
@@ -123,10 +117,7 @@ const linkChange = struct([
   /** A duration, so that the link's clock does not matter; -1: not known. */
   field('lagMs', int64),
   field('partitions', array(partitionLink)),
-  field('report', nullable(struct([field('selection', string), PROBLEMS])), {
-    tag: 0,
-    default: null,
-  }),
+  field('report', nullable(struct([field('selection', string), PROBLEMS])), { tag: 0, default: null }),
 ])
 
 export const alterLinksApi = api({
@@ -137,11 +128,7 @@ export const alterLinksApi = api({
   response: struct([THROTTLE, field('results', array(struct(ERROR)))]),
 })
 
-const FENCED_PARTITION = [
-  field('topicId', uuid),
-  field('partition', int32),
-  field('generation', int32),
-] as const
+const FENCED_PARTITION = [field('topicId', uuid), field('partition', int32), field('generation', int32)] as const
 
 export const writeLinked = api({
   name: 'WriteLinked',
@@ -171,12 +158,7 @@ export const commitLinkedOffsets = api({
   request: struct([
     field('groupId', string),
     field('isShareGroup', bool),
-    field(
-      'offsets',
-      array(
-        struct([...FENCED_PARTITION, field('offset', int64), field('metadata', nullable(string))]),
-      ),
-    ),
+    field('offsets', array(struct([...FENCED_PARTITION, field('offset', int64), field('metadata', nullable(string))]))),
   ]),
   response: struct([THROTTLE, field('results', array(struct([field('errorCode', int16)])))]),
 })

@@ -18,10 +18,7 @@ const listOffsetsPartition = struct([
   field('lagFrom', int64Clamped, { since: 6, tag: LAG_TAG, default: -1 }),
 ])
 
-const listOffsetsTopic = struct([
-  field('name', string),
-  field('partitions', array(listOffsetsPartition)),
-])
+const listOffsetsTopic = struct([field('name', string), field('partitions', array(listOffsetsPartition))])
 
 const listOffsetsPartitionResponse = struct([
   field('partitionIndex', int32),

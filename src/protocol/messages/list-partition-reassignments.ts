@@ -23,9 +23,6 @@ export const listPartitionReassignments = api({
     field('throttleTimeMs', int32, { default: 0 }),
     field('errorCode', int16),
     field('errorMessage', nullable(string), { default: null }),
-    field(
-      'topics',
-      array(struct([field('name', string), field('partitions', array(ongoingPartition))])),
-    ),
+    field('topics', array(struct([field('name', string), field('partitions', array(ongoingPartition))]))),
   ]),
 })

@@ -3,17 +3,7 @@
 // topics by id.
 
 import { api } from '../message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const offsetCommitRequestPartition = struct([
   field('partitionIndex', int32),
@@ -28,10 +18,7 @@ const offsetCommitRequestTopic = struct([
   field('partitions', array(offsetCommitRequestPartition)),
 ])
 
-const offsetCommitResponsePartition = struct([
-  field('partitionIndex', int32),
-  field('errorCode', int16),
-])
+const offsetCommitResponsePartition = struct([field('partitionIndex', int32), field('errorCode', int16)])
 
 const offsetCommitResponseTopic = struct([
   field('name', string, { until: 9, ignorable: true }),

@@ -10,10 +10,7 @@ const offsetDeleteRequestTopic = struct([
   field('partitions', array(offsetDeleteRequestPartition)),
 ])
 
-const offsetDeleteResponsePartition = struct([
-  field('partitionIndex', int32),
-  field('errorCode', int16),
-])
+const offsetDeleteResponsePartition = struct([field('partitionIndex', int32), field('errorCode', int16)])
 
 const offsetDeleteResponseTopic = struct([
   field('name', string),

@@ -3,23 +3,9 @@
 // (KIP-848); 10: topics by id.
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
-const offsetFetchRequestTopic = struct([
-  field('name', string),
-  field('partitionIndexes', array(int32)),
-])
+const offsetFetchRequestTopic = struct([field('name', string), field('partitionIndexes', array(int32))])
 
 const offsetFetchRequestTopics = struct([
   field('name', string, { until: 9, ignorable: true }),

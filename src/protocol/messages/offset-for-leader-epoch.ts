@@ -10,10 +10,7 @@ const offsetForLeaderPartition = struct([
   field('leaderEpoch', int32),
 ])
 
-const offsetForLeaderTopic = struct([
-  field('topic', string),
-  field('partitions', array(offsetForLeaderPartition)),
-])
+const offsetForLeaderTopic = struct([field('topic', string), field('partitions', array(offsetForLeaderPartition))])
 
 const epochEndOffset = struct([
   field('errorCode', int16),
@@ -22,10 +19,7 @@ const epochEndOffset = struct([
   field('endOffset', int64Clamped, { default: -1 }),
 ])
 
-const offsetForLeaderTopicResult = struct([
-  field('topic', string),
-  field('partitions', array(epochEndOffset)),
-])
+const offsetForLeaderTopicResult = struct([field('topic', string), field('partitions', array(epochEndOffset))])
 
 export const offsetForLeaderEpoch = api({
   name: 'OffsetForLeaderEpoch',

@@ -5,18 +5,7 @@
 // topics by id.
 
 import { api } from '../message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  records,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, nullable, records, string, struct, uuid } from '../schema.ts'
 
 /**
  * Where in the log the batches lie that a restore sends, and after them where the log ends. Kafka has no such fields; its clients pass over

@@ -1,18 +1,7 @@
 // AddRaftVoter (key 80) and RemoveRaftVoter (key 81): change the voters of the metadata log (KIP-853).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  nullable,
-  string,
-  struct,
-  uint16,
-  uuid,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, nullable, string, struct, uint16, uuid } from '../schema.ts'
 
 const listener = struct([field('name', string), field('host', string), field('port', uint16)])
 
@@ -39,10 +28,6 @@ export const addRaftVoter = api({
 export const removeRaftVoter = api({
   name: 'RemoveRaftVoter',
   versions: [0, 0],
-  request: struct([
-    field('clusterId', nullable(string)),
-    field('voterId', int32),
-    field('voterDirectoryId', uuid),
-  ]),
+  request: struct([field('clusterId', nullable(string)), field('voterId', int32), field('voterDirectoryId', uuid)]),
   response,
 })

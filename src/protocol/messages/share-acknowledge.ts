@@ -2,19 +2,7 @@
 // (KIP-1222).
 
 import { api } from '../message.ts'
-import {
-  array,
-  bool,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  int8,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, bool, field, int16, int32, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 /** `GAP`: the consumer found no record at the offset. */
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const
@@ -44,10 +32,7 @@ const acknowledgePartition = struct([
   field('acknowledgementBatches', array(acknowledgementBatch)),
 ])
 
-const acknowledgeTopic = struct([
-  field('topicId', uuid),
-  field('partitions', array(acknowledgePartition)),
-])
+const acknowledgeTopic = struct([field('topicId', uuid), field('partitions', array(acknowledgePartition))])
 
 const partitionData = struct([
   field('partitionIndex', int32),

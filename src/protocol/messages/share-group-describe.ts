@@ -3,11 +3,7 @@
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, nullable, string, struct, uuid } from '../schema.ts'
 
-const topicPartitions = struct([
-  field('topicId', uuid),
-  field('topicName', string),
-  field('partitions', array(int32)),
-])
+const topicPartitions = struct([field('topicId', uuid), field('topicName', string), field('partitions', array(int32))])
 
 const member = struct([
   field('memberId', string),
@@ -35,8 +31,5 @@ export const shareGroupDescribe = api({
   name: 'ShareGroupDescribe',
   versions: [1, 1],
   request: struct([field('groupIds', array(string)), field('includeAuthorizedOperations', bool)]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('groups', array(describedGroup)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('groups', array(describedGroup))]),
 })

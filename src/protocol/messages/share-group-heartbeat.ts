@@ -23,8 +23,6 @@ export const shareGroupHeartbeat = api({
     field('memberId', nullable(string), { default: null }),
     field('memberEpoch', int32),
     field('heartbeatIntervalMs', int32),
-    field('assignment', nullable(struct([field('topicPartitions', array(topicPartitions))])), {
-      default: null,
-    }),
+    field('assignment', nullable(struct([field('topicPartitions', array(topicPartitions))])), { default: null }),
   ]),
 })

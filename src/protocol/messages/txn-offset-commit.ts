@@ -3,17 +3,7 @@
 // group to the transaction implicitly (KIP-890); 6: topics by id (KIP-1319).
 
 import { api } from '../message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int16, int32, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const requestPartition = struct([
   field('partitionIndex', int32),
@@ -47,8 +37,5 @@ export const txnOffsetCommit = api({
     field('groupInstanceId', nullable(string), { since: 3, default: null }),
     field('topics', array(requestTopic)),
   ]),
-  response: struct([
-    field('throttleTimeMs', int32, { default: 0 }),
-    field('topics', array(responseTopic)),
-  ]),
+  response: struct([field('throttleTimeMs', int32, { default: 0 }), field('topics', array(responseTopic))]),
 })

@@ -23,9 +23,6 @@ export const writeTxnMarkers = api({
   versions: [1, 2],
   request: struct([field('markers', array(marker))]),
   response: struct([
-    field(
-      'markers',
-      array(struct([field('producerId', int64Clamped), field('topics', array(topicResult))])),
-    ),
+    field('markers', array(struct([field('producerId', int64Clamped), field('topics', array(topicResult))]))),
   ]),
 })

@@ -3,19 +3,7 @@
 // Type 4, which Kafka has replaced with the metadata hash, is neither written nor read.
 
 import { versioned } from '../message.ts'
-import {
-  array,
-  bytes,
-  field,
-  int32,
-  int64,
-  int64Clamped,
-  int8,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, bytes, field, int32, int64, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 const groupId = field('groupId', string)
 const memberId = field('memberId', string)
@@ -56,11 +44,7 @@ export const consumerGroupMemberMetadataValue = versioned({
     field('subscribedTopicRegex', nullable(string)),
     field('rebalanceTimeoutMs', int32, { default: -1 }),
     field('serverAssignor', nullable(string)),
-    field('classicMemberMetadata', nullable(classicMemberMetadata), {
-      tag: 0,
-      default: null,
-      writesNull: true,
-    }),
+    field('classicMemberMetadata', nullable(classicMemberMetadata), { tag: 0, default: null, writesNull: true }),
   ],
 })
 
@@ -73,10 +57,7 @@ export const consumerGroupTargetAssignmentMetadataKey = versioned({
 export const consumerGroupTargetAssignmentMetadataValue = versioned({
   name: 'ConsumerGroupTargetAssignmentMetadataValue',
   ...VALUE,
-  fields: [
-    field('assignmentEpoch', int32),
-    field('assignmentTimestamp', int64, { tag: 0, ignorable: true }),
-  ],
+  fields: [field('assignmentEpoch', int32), field('assignmentTimestamp', int64, { tag: 0, ignorable: true })],
 })
 
 export const consumerGroupTargetAssignmentMemberKey = versioned({
@@ -88,12 +69,7 @@ export const consumerGroupTargetAssignmentMemberKey = versioned({
 export const consumerGroupTargetAssignmentMemberValue = versioned({
   name: 'ConsumerGroupTargetAssignmentMemberValue',
   ...VALUE,
-  fields: [
-    field(
-      'topicPartitions',
-      array(struct([field('topicId', uuid), field('partitions', array(int32))])),
-    ),
-  ],
+  fields: [field('topicPartitions', array(struct([field('topicId', uuid), field('partitions', array(int32))])))],
 })
 
 export const consumerGroupCurrentMemberAssignmentKey = versioned({

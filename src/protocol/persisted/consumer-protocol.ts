@@ -22,8 +22,5 @@ export const consumerProtocolSubscription = versioned({
 export const consumerProtocolAssignment = versioned({
   name: 'ConsumerProtocolAssignment',
   versions: [0, 3],
-  fields: [
-    field('assignedPartitions', array(topicPartitions)),
-    field('userData', nullable(bytes), { default: null }),
-  ],
+  fields: [field('assignedPartitions', array(topicPartitions)), field('userData', nullable(bytes), { default: null })],
 })

@@ -2,18 +2,7 @@
 // leading int16 of a key means.
 
 import { versioned } from '../message.ts'
-import {
-  array,
-  field,
-  int8,
-  int32,
-  int64,
-  int64Clamped,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int8, int32, int64, int64Clamped, nullable, string, struct, uuid } from '../schema.ts'
 
 const ofGroup = [field('groupId', string)] as const
 const ofMember = [field('groupId', string), field('memberId', string)] as const
@@ -37,11 +26,7 @@ export const shareGroupMemberMetadataValue = versioned({
   ],
 })
 
-export const shareGroupMetadataKey = versioned({
-  name: 'ShareGroupMetadataKey',
-  versions: [11, 11],
-  fields: ofGroup,
-})
+export const shareGroupMetadataKey = versioned({ name: 'ShareGroupMetadataKey', versions: [11, 11], fields: ofGroup })
 
 export const shareGroupMetadataValue = versioned({
   name: 'ShareGroupMetadataValue',

@@ -2,18 +2,7 @@
 // value's is its version, of which 1 is written. A tombstone has no value.
 
 import { versioned } from '../message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64,
-  int8,
-  nullable,
-  string,
-  struct,
-  uuid,
-} from '../schema.ts'
+import { array, field, int16, int32, int64, int8, nullable, string, struct, uuid } from '../schema.ts'
 
 /** Kafka keeps the last epoch in memory only, so a failover can fence a producer that merely retries. Its readers skip unknown tags. */
 const LAST_PRODUCER_EPOCH_TAG = 10_000

@@ -3,20 +3,14 @@
 import { APIS } from '../apis.ts'
 import type { MessageFormat } from '../message.ts'
 import { CONSUMER_GROUP_RECORD_FORMATS } from '../persisted/consumer-group.ts'
-import {
-  consumerProtocolAssignment,
-  consumerProtocolSubscription,
-} from '../persisted/consumer-protocol.ts'
+import { consumerProtocolAssignment, consumerProtocolSubscription } from '../persisted/consumer-protocol.ts'
 import { groupMetadataKey, groupMetadataValue } from '../persisted/group-metadata.ts'
 import { offsetCommitKey, offsetCommitValue } from '../persisted/offset-commit.ts'
 import { SHARE_GROUP_RECORDS } from '../persisted/share-group.ts'
 import { transactionLogKey, transactionLogValue } from '../persisted/transaction-log.ts'
 
 export const MESSAGES: readonly MessageFormat<unknown, unknown>[] = [
-  ...Object.values(APIS).flatMap((api): MessageFormat<unknown, unknown>[] => [
-    api.request,
-    api.response,
-  ]),
+  ...Object.values(APIS).flatMap((api): MessageFormat<unknown, unknown>[] => [api.request, api.response]),
   ...CONSUMER_GROUP_RECORD_FORMATS,
   consumerProtocolAssignment,
   consumerProtocolSubscription,

@@ -10,10 +10,7 @@ export interface Vector {
 }
 
 /** The vectors of a message, given how its file is read (`fixtures/<message>.json`). */
-export function readFixtures(
-  message: MessageFormat<unknown, unknown>,
-  readFile: (path: string) => string,
-): Vector[] {
+export function readFixtures(message: MessageFormat<unknown, unknown>, readFile: (path: string) => string): Vector[] {
   const text = readFile(`${import.meta.dirname}/../fixtures/${message.name}.json`)
   const rows = JSON.parse(text) as [version: number, base64: string, json: unknown][]
   return rows.map(([version, base64, json]) => {

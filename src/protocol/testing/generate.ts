@@ -112,8 +112,7 @@ const SCALARS: { readonly [Kind in Scalar]: (random: Random) => unknown } = {
   uint32: integer(0, 0xffffffff),
   // No whole numbers below 1e21: JSON writes them without a point, and Kafka's converters don't take that for a float.
   float64: (random) => pick(random, [2 ** -1074, -1.5, random() * 1e9, 1e300, -0.1]),
-  uuid: (random) =>
-    Buffer.from(Array.from({ length: 16 }, () => below(random, 256))).toString('base64url'),
+  uuid: (random) => Buffer.from(Array.from({ length: 16 }, () => below(random, 256))).toString('base64url'),
 }
 
 const ALPHABETS = [

@@ -79,17 +79,13 @@ export function withRecordSizes(node: TypeNode, value: unknown): unknown {
   if (value === null && node.kind !== 'nullable') return null
   switch (node.kind) {
     case 'nullable':
-      if (node.inner.kind !== 'records')
-        return value === null ? null : withRecordSizes(node.inner, value)
+      if (node.inner.kind !== 'records') return value === null ? null : withRecordSizes(node.inner, value)
       return value === null ? null : withRecordSizes(node.inner, value)
     case 'array':
       return (value as readonly unknown[]).map((item) => withRecordSizes(node.element, item))
     case 'struct':
       return Object.fromEntries(
-        node.fields.map((field) => [
-          field.name,
-          withRecordSizes(field.type, (value as Values)[field.name]),
-        ]),
+        node.fields.map((field) => [field.name, withRecordSizes(field.type, (value as Values)[field.name])]),
       )
     case 'records':
       return { sizeInBytes: (value as Uint8Array).byteLength }

@@ -39,9 +39,7 @@ export function checkNothingComesBack(cluster: Cluster): void {
       const found = accepted.batches.findLast((batch) => batch.key === key)
       if (found?.value === value || (found === undefined && tombstone)) continue
       if (baseOffset < accepted.localStart) continue
-      throw new Violation(
-        `${id} has ${found?.value} of key ${key}, which ${value} ${tombstone ? 'ended' : 'replaced'}`,
-      )
+      throw new Violation(`${id} has ${found?.value} of key ${key}, which ${value} ${tombstone ? 'ended' : 'replaced'}`)
     }
   }
 }

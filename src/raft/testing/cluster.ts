@@ -213,21 +213,14 @@ export class Cluster {
     const { from } = envelope
     const message = this.#variant.incoming?.(node, envelope.message) ?? envelope.message
     this.note(`${from}→${node.id} ${showMessage(message)}`)
-    if (
-      node.full &&
-      message.kind === 'append' &&
-      message.batches.length > 0 &&
-      message.term >= node.raft.term
-    ) {
+    if (node.full && message.kind === 'append' && message.batches.length > 0 && message.term >= node.raft.term) {
       this.post(node, from, { kind: 'deferred', term: message.term })
       return
     }
     this.step(node, { kind: 'message', from, message, nowMs: this.nowMs })
   }
 
-  inFlight(
-    wanted: { readonly from?: number; readonly to?: number; readonly kind?: string } = {},
-  ): Envelope[] {
+  inFlight(wanted: { readonly from?: number; readonly to?: number; readonly kind?: string } = {}): Envelope[] {
     const { from, to, kind } = wanted
     return this.network.inFlight.filter(
       (envelope) =>
@@ -389,9 +382,7 @@ export class Cluster {
           busy = true
         }
       }
-      const [next] = this.network.inFlight.filter(
-        ({ from, to }) => !except.includes(to) && !except.includes(from),
-      )
+      const [next] = this.network.inFlight.filter(({ from, to }) => !except.includes(to) && !except.includes(from))
       if (next !== undefined) {
         this.deliver(next)
         busy = true

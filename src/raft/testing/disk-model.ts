@@ -2,13 +2,7 @@
 // the only order (law R3): a crash keeps some prefix of what was accepted, at least what was synced.
 
 import { assert } from '../../base/assert.ts'
-import {
-  asLocalStart,
-  asOffset,
-  type LeaderEpoch,
-  type LocalStart,
-  type Offset,
-} from '../../base/brand.ts'
+import { asLocalStart, asOffset, type LeaderEpoch, type LocalStart, type Offset } from '../../base/brand.ts'
 import { EpochTable, NO_EPOCH } from '../../base/epoch-table.ts'
 import type { Position } from '../../base/position.ts'
 import type { HardState } from '../durability.ts'
@@ -65,11 +59,7 @@ export class StoredReplica {
         this.hardState = op.state
         break
       case 'start-epoch':
-        this.epochs.add({
-          epoch: op.epoch,
-          start: this.end.offset,
-          ...(op.voters && { voters: op.voters }),
-        })
+        this.epochs.add({ epoch: op.epoch, start: this.end.offset, ...(op.voters && { voters: op.voters }) })
         this.end = { epoch: op.epoch, offset: this.end.offset }
         break
       case 'append':
@@ -112,10 +102,7 @@ export class StoredReplica {
 
   /** Whole batches from `from` up to `below`, at most `count`. */
   read(from: Offset, below: Offset, count: number): readonly TestBatch[] {
-    assert(
-      from >= this.localStart,
-      `${from} is not here, where the log begins at ${this.localStart}`,
-    )
+    assert(from >= this.localStart, `${from} is not here, where the log begins at ${this.localStart}`)
     let first = this.batches.length
     while (first > 0 && this.batches[first - 1]!.nextOffset > from) first--
     const found: TestBatch[] = []
@@ -163,10 +150,7 @@ export class DiskModel {
   /** The oldest `count`; a truncation and what caused it are one record (law R1). False: there was nothing to sync. */
   sync(count: number): boolean {
     let done = 0
-    while (
-      done < this.#pending.length &&
-      (done < count || this.#pending[done - 1]?.kind === 'truncate')
-    ) {
+    while (done < this.#pending.length && (done < count || this.#pending[done - 1]?.kind === 'truncate')) {
       this.durable.apply(this.#pending[done]!)
       done++
     }

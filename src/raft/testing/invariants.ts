@@ -39,11 +39,7 @@ export class Invariants {
   readonly #commits = new Map<NodeId, Position>()
   /** What was committed when loss was accepted, until there is a leader. */
   #beforeLoss:
-    | {
-        readonly commit: Position
-        readonly epochs: EpochTable
-        readonly batches: readonly TestBatch[]
-      }
+    | { readonly commit: Position; readonly epochs: EpochTable; readonly batches: readonly TestBatch[] }
     | undefined
 
   /** The configuration of each epoch, as its leader began it. */
@@ -63,10 +59,7 @@ export class Invariants {
     check(voters.has(id), () => `${id} begins epoch ${term} with the voters ${voters.toString()}`)
     this.#configurations.set(term, voters)
     const { offset, epoch } = this.#deletionAnswered
-    check(
-      term < epoch || logStart >= offset,
-      () => `${id} serves deleted records, from ${logStart} to ${offset}`,
-    )
+    check(term < epoch || logStart >= offset, () => `${id} serves deleted records, from ${logStart} to ${offset}`)
   }
 
   deletionAnswered(offset: Offset, epoch: LeaderEpoch): void {
@@ -96,8 +89,7 @@ export class Invariants {
   #checkLogStart(id: NodeId, logStart: Offset): void {
     check(
       logStart <= this.#deletedTo,
-      () =>
-        `${id} begins at ${logStart} for readers, and nobody deleted more than ${this.#deletedTo}`,
+      () => `${id} begins at ${logStart} for readers, and nobody deleted more than ${this.#deletedTo}`,
     )
   }
 
@@ -112,10 +104,7 @@ export class Invariants {
 
   /** Leader completeness (thesis 3.6.3): what is committed is in every later leader's log. */
   #complete(node: Watched): void {
-    check(
-      holdsSince(node.accepted, this.#commit),
-      () => `${node.id} leads without the committed ${show(this.#commit)}`,
-    )
+    check(holdsSince(node.accepted, this.#commit), () => `${node.id} leads without the committed ${show(this.#commit)}`)
   }
 
   ownAppend(batch: TestBatch): void {
@@ -129,18 +118,14 @@ export class Invariants {
         const leader = this.#leaders.get(op.epoch)
         check(
           leader !== undefined && comparePositions(leader.after, accepted.end) === 0,
-          () =>
-            `${id} puts M${op.epoch} after ${show(accepted.end)}, its leader after ${show(leader?.after)}`,
+          () => `${id} puts M${op.epoch} after ${show(accepted.end)}, its leader after ${show(leader?.after)}`,
         )
         return
       }
       case 'append':
         for (const { epoch, baseOffset, value } of op.batches) {
           const decided = this.#batches.get(`${epoch}:${baseOffset}`)
-          check(
-            decided === value,
-            () => `${id} has ${value} at (${epoch}, ${baseOffset}), not ${decided}`,
-          )
+          check(decided === value, () => `${id} has ${value} at (${epoch}, ${baseOffset}), not ${decided}`)
         }
         return
       case 'truncate':
@@ -175,15 +160,11 @@ export class Invariants {
   #begunAnew(id: NodeId, accepted: StoredReplica): void {
     const commit = this.#commit
     check(
-      accepted.hardState.suspect ||
-        comparePositions(commit, NOTHING) === 0 ||
-        !holdsSince(accepted, commit),
+      accepted.hardState.suspect || comparePositions(commit, NOTHING) === 0 || !holdsSince(accepted, commit),
       () => `${id} begins anew, though it holds the committed ${show(commit)}`,
     )
     const voters = this.#voters()
-    const holders = voters.filter(
-      (voter) => voter.damaged || (voter.id !== id && holdsSince(voter.durable, commit)),
-    )
+    const holders = voters.filter((voter) => voter.damaged || (voter.id !== id && holdsSince(voter.durable, commit)))
     check(
       comparePositions(commit, NOTHING) === 0 || this.#isQuorum(holders, commit.epoch),
       () => `${id} begins anew, and ${show(commit)} is on ${holders.length} alone`,
@@ -194,17 +175,13 @@ export class Invariants {
   /** Law R2, when it leaves. */
   sent({ id, durable, accepted }: Watched, to: NodeId, message: Message<TestBatch>): void {
     const { hardState } = durable
-    const voted = (candidate: NodeId): boolean =>
-      hardState.term === message.term && hardState.votedFor === candidate
+    const voted = (candidate: NodeId): boolean => hardState.term === message.term && hardState.votedFor === candidate
     switch (message.kind) {
       case 'vote':
         check(voted(id), () => `${id} asks for votes in ${message.term} before its own is durable`)
         return
       case 'vote-grant':
-        check(
-          voted(to),
-          () => `${id} grants ${to} its vote in ${message.term} before that is durable`,
-        )
+        check(voted(to), () => `${id} grants ${to} its vote in ${message.term} before that is durable`)
         return
       case 'append': {
         if (this.#configurations.get(message.term)?.has(to) !== false) return
@@ -212,17 +189,11 @@ export class Invariants {
         if (starts.length + batches.length === 0) return
         const epoch = starts.at(-1)?.epoch ?? prev.epoch
         const end = { epoch, offset: batches.at(-1)?.nextOffset ?? prev.offset }
-        check(
-          comparePositions(end, commit) <= 0,
-          () => `${id} sends the learner ${to} the uncommitted ${show(end)}`,
-        )
+        check(comparePositions(end, commit) <= 0, () => `${id} sends the learner ${to} the uncommitted ${show(end)}`)
         return
       }
       case 'ack':
-        check(
-          hardState.term >= message.term,
-          () => `${id} acknowledges in a term that is not durable`,
-        )
+        check(hardState.term >= message.term, () => `${id} acknowledges in a term that is not durable`)
         check(
           accepted.hardState.term === message.term,
           () => `${id} acknowledges in ${message.term}, out of ${accepted.hardState.term}`,
@@ -279,16 +250,13 @@ export class Invariants {
     const durable = voters.filter((voter) => voter.damaged || holdsSince(voter.durable, commit))
     check(
       this.#isQuorum(durable, commit.epoch),
-      () =>
-        `${node.id} commits ${show(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
+      () => `${node.id} commits ${show(commit)}, durable on ${durable.map(({ id }) => id).join(', ')} alone`,
     )
     const isJoint = ({ epoch }: Position): boolean => this.#configurations.get(epoch)!.isJoint
     if (isJoint(this.#commit) && !isJoint(commit)) this.voterChanges++
     this.#commit = commit
     this.#committedEnd = commit.offset
-    this.#committedEpochs = new EpochTable(
-      node.accepted.epochs.entries.filter(({ epoch }) => epoch <= commit.epoch),
-    )
+    this.#committedEpochs = new EpochTable(node.accepted.epochs.entries.filter(({ epoch }) => epoch <= commit.epoch))
     const { batches } = node.accepted
     for (let i = batches.length - 1; i >= 0; i--) {
       const batch = batches[i]!
@@ -314,9 +282,7 @@ export class Invariants {
       batches: [...this.#committed.values()],
     }
     const { commit, epochs, batches } = this.#beforeLoss
-    const [longest] = voting
-      .map(({ accepted }) => accepted)
-      .toSorted((a, b) => comparePositions(b.end, a.end))
+    const [longest] = voting.map(({ accepted }) => accepted).toSorted((a, b) => comparePositions(b.end, a.end))
     if (longest === undefined) return
     const left = holdsSince(longest, commit) ? commit : heldOf(longest, epochs, commit)
     this.#commit = left

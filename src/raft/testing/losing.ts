@@ -25,9 +25,7 @@ export class Losing {
 
   /** Where nobody remembers an era, there is no history left that another could contradict. */
   canSpare(node: TestNode): boolean {
-    return this.#cluster.nodes.some(
-      (other) => other !== node && eraOf(other.durable.hardState.term) === this.era,
-    )
+    return this.#cluster.nodes.some((other) => other !== node && eraOf(other.durable.hardState.term) === this.era)
   }
 
   /** False: there was nothing to do. */

@@ -51,8 +51,7 @@ export class NetworkModel {
   cut(a: NodeId, b: NodeId, lost: (envelope: Envelope) => boolean): void {
     this.#link(a, b).session = undefined
     this.inFlight = this.inFlight.filter((envelope) => {
-      const here =
-        (envelope.from === a && envelope.to === b) || (envelope.from === b && envelope.to === a)
+      const here = (envelope.from === a && envelope.to === b) || (envelope.from === b && envelope.to === a)
       return !here || !lost(envelope)
     })
   }

@@ -38,9 +38,7 @@ export class Reconfiguring {
     if (record === undefined) return undefined
     const { epoch, voters } = record
     const node = this.#pick(
-      this.#cluster.nodes.filter(
-        ({ id, accepted }) => !voters.has(id) && mayDeleteReplica(accepted.end, epoch),
-      ),
+      this.#cluster.nodes.filter(({ id, accepted }) => !voters.has(id) && mayDeleteReplica(accepted.end, epoch)),
     )
     if (node === undefined) return undefined
     const tombstone = tombstoneOf({ self: node.id, epoch, hardState: node.accepted.hardState })

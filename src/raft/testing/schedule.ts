@@ -90,14 +90,7 @@ class Schedule {
   #active: TestNode | undefined
 
   constructor(options: ScheduleOptions) {
-    const {
-      seed,
-      variant,
-      traced = false,
-      losses = false,
-      releases = false,
-      changes = false,
-    } = options
+    const { seed, variant, traced = false, losses = false, releases = false, changes = false } = options
     this.#releases = releases
     this.#random = randomOf(seed)
     const voters = variant?.voters ?? (this.#chance(0.65) ? 3 : changes ? 1 : 5)
@@ -330,8 +323,7 @@ class Schedule {
   /** The same while it runs. What it said before arrives before what it says then, as on one connection. */
   #distrust(): boolean {
     const node = this.#node()
-    if (node.core === undefined || node.core.role === 'leader' || !this.#canSpare(node))
-      return false
+    if (node.core === undefined || node.core.role === 'leader' || !this.#canSpare(node)) return false
     for (const envelope of this.cluster.inFlight({ from: node.id })) this.cluster.deliver(envelope)
     this.cluster.distrust(node.id)
     return true
@@ -340,9 +332,7 @@ class Schedule {
   #canSpare(node: TestNode): boolean {
     const { nodes } = this.cluster
     if (this.#losses !== undefined) return this.#losses.canSpare(node)
-    const suspects = nodes.filter(
-      ({ accepted, durable }) => accepted.hardState.suspect || durable.hardState.suspect,
-    )
+    const suspects = nodes.filter(({ accepted, durable }) => accepted.hardState.suspect || durable.hardState.suspect)
     if (this.#changes !== undefined) {
       return this.#changes.allowsDamage && suspects.every((suspect) => suspect === node)
     }
@@ -390,9 +380,7 @@ class Schedule {
 
   #release(): boolean {
     const { id, core, accepted } = this.#node()
-    const borders = accepted.batches.filter(
-      ({ nextOffset }) => nextOffset <= (core?.commit.offset ?? 0),
-    )
+    const borders = accepted.batches.filter(({ nextOffset }) => nextOffset <= (core?.commit.offset ?? 0))
     const last = this.#pick(borders)
     if (last !== undefined) this.cluster.release(id, last.nextOffset)
     return last !== undefined

@@ -86,8 +86,7 @@ export function figure37(cluster: Cluster): void {
     for (const envelope of cluster.inFlight({ from: 1 })) {
       const { to, message } = envelope
       const starts = message.kind === 'append' && message.starts.length > 0 && to === 3
-      if (to !== 4 && !(starts && cluster.node(3).accepted.end.offset > 0))
-        cluster.deliver(envelope)
+      if (to !== 4 && !(starts && cluster.node(3).accepted.end.offset > 0)) cluster.deliver(envelope)
     }
     cluster.sync(2)
     cluster.sync(3)

@@ -92,12 +92,7 @@ export class Single {
   /** The others would vote for it; its own vote is not durable yet. */
   campaign(): void {
     this.tick()
-    const reply = {
-      kind: 'pre-vote-reply',
-      term: term(1),
-      forTerm: term(2),
-      granted: true,
-    } as const
+    const reply = { kind: 'pre-vote-reply', term: term(1), forTerm: term(2), granted: true } as const
     for (const voter of this.raft.voters.nodes.slice(1)) this.receive(voter, reply)
     assert.equal(this.raft.role, 'candidate')
   }

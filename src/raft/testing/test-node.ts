@@ -32,11 +32,7 @@ export interface Variant {
   readonly focus?: Focus
   readonly voters?: number
   readonly incoming?: (node: TestNode, message: Message<TestBatch>) => Message<TestBatch>
-  readonly outgoing?: (
-    node: TestNode,
-    to: NodeId,
-    message: Message<TestBatch>,
-  ) => Message<TestBatch>
+  readonly outgoing?: (node: TestNode, to: NodeId, message: Message<TestBatch>) => Message<TestBatch>
   /** Before it is saved. */
   readonly hardState?: (node: TestNode, state: HardState) => void
   readonly operation?: (node: TestNode, op: JournalOp) => JournalOp

@@ -41,9 +41,7 @@ export function showMessage(message: Message<TestBatch>): string {
       return [
         `install ${message.term} at ${message.begin}: ${message.epochs.map(showStart).join(' ')}`,
         ...(message.tombstonesRemovedBelow > 0
-          ? [
-              `unless ${show(message.keep)} is held: no tombstones below ${message.tombstonesRemovedBelow}`,
-            ]
+          ? [`unless ${show(message.keep)} is held: no tombstones below ${message.tombstonesRemovedBelow}`]
           : []),
       ].join(', ')
     case 'clear':
@@ -81,8 +79,7 @@ export function showOperation(op: JournalOp): string {
 const showVoters = ({ voters }: Pick<EpochStart, 'voters'>): string =>
   voters === undefined ? '' : `{${voters.toString()}}`
 
-const showStart = (entry: EpochStart): string =>
-  `M${entry.epoch}@${entry.start}${showVoters(entry)}`
+const showStart = (entry: EpochStart): string => `M${entry.epoch}@${entry.start}${showVoters(entry)}`
 
 const showBatches = (batches: readonly TestBatch[]): string =>
   `[${batches[0]!.baseOffset} ${batches.at(-1)!.nextOffset})`

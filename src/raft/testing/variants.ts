@@ -2,13 +2,7 @@
 // in or out of a sound core as a broken one would have it. Most are found without a look at the promises themselves
 // (`blind`), by what becomes of the log alone.
 
-import {
-  asLeaderEpoch,
-  asOffset,
-  type LeaderEpoch,
-  type NodeId,
-  type Offset,
-} from '../../base/brand.ts'
+import { asLeaderEpoch, asOffset, type LeaderEpoch, type NodeId, type Offset } from '../../base/brand.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import { NOTHING } from '../durability.ts'
 import type { Message, PreVoteRequest, VoteRequest } from '../messages.ts'
@@ -49,8 +43,7 @@ export const forgetsVotes: Variant = {
   focus: { crash: 4, time: 6, transfer: 6, damage: 0, distrust: 0, append: 0.2 },
   voters: 3,
   blind: true,
-  operation: (_, op) =>
-    op.kind === 'hard-state' ? { ...op, state: { ...op.state, votedFor: undefined } } : op,
+  operation: (_, op) => (op.kind === 'hard-state' ? { ...op, state: { ...op.state, votedFor: undefined } } : op),
   durable: (node) => {
     const claimed = node.durable.clone()
     const { term } = claimed.hardState
@@ -70,9 +63,7 @@ export const votesByOffset: Variant = {
   voters: 3,
   blind: true,
   incoming: (node, message) =>
-    isVote(message)
-      ? judged(node, message, message.end.offset >= node.accepted.end.offset)
-      : message,
+    isVote(message) ? judged(node, message, message.end.offset >= node.accepted.end.offset) : message,
 }
 
 /** Thesis 3.6.2, figure 3.7. */
@@ -128,10 +119,7 @@ export const truncatesAtMessageEnd: Variant = {
     if (event.kind !== 'message' || event.message.kind !== 'append') return
     const { prev, starts, batches, term } = event.message
     if (term !== node.raft.term || !node.accepted.holds(prev)) return
-    const to = {
-      epoch: starts.at(-1)?.epoch ?? prev.epoch,
-      offset: batches.at(-1)?.nextOffset ?? prev.offset,
-    }
+    const to = { epoch: starts.at(-1)?.epoch ?? prev.epoch, offset: batches.at(-1)?.nextOffset ?? prev.offset }
     if (comparePositions(to, node.accepted.end) < 0) truncateBehind(cluster, node, to)
   },
 }
@@ -140,8 +128,7 @@ export const truncatesAtMessageEnd: Variant = {
 export const truncatesByOffset: Variant = {
   name: 'truncates by offset',
   blind: true,
-  operation: (node, op) =>
-    op.kind === 'truncate' ? { ...op, to: lower(op.to, before(node, op.to.offset)) } : op,
+  operation: (node, op) => (op.kind === 'truncate' ? { ...op, to: lower(op.to, before(node, op.to.offset)) } : op),
 }
 
 /** Law R2: what was not acknowledged when the term changed is not acknowledged any more. */
@@ -161,10 +148,7 @@ const late = {
   },
 } satisfies Omit<Variant, 'name'>
 
-export const acknowledgesLate: Variant = {
-  ...late,
-  name: 'acknowledges after a change of term',
-}
+export const acknowledgesLate: Variant = { ...late, name: 'acknowledges after a change of term' }
 
 /** The first alone is forbidden because of the second: each is safe without the other. */
 export const acknowledgesLateVotesByDurableEnd: Variant = {
@@ -172,17 +156,14 @@ export const acknowledgesLateVotesByDurableEnd: Variant = {
   name: 'acknowledges after a change of term, and votes by the durable end',
   blind: true,
   incoming: (node, message) =>
-    isVote(message)
-      ? judged(node, message, comparePositions(message.end, node.durable.end) >= 0)
-      : message,
+    isVote(message) ? judged(node, message, comparePositions(message.end, node.durable.end) >= 0) : message,
 }
 
 /** Law R5: whoever lost its memory does not know it. */
 export const unnoticedDamage: Variant = {
   name: 'takes part after damage as if nothing had been lost',
   blind: true,
-  operation: (_, op) =>
-    op.kind === 'hard-state' ? { ...op, state: { ...op.state, suspect: false } } : op,
+  operation: (_, op) => (op.kind === 'hard-state' ? { ...op, state: { ...op.state, suspect: false } } : op),
   damaged: (state) => ({ ...state, suspect: false }),
 }
 
@@ -196,8 +177,7 @@ export const clearsAtOnce: Variant = {
     if (event.kind !== 'message' || event.message.kind !== 'ack') return
     if (!event.message.suspect || node.raft.role !== 'leader') return
     const { term, durable: at } = event.message
-    if (term === node.raft.term)
-      cluster.post(node, event.from, { kind: 'clear', term, at, round: ALWAYS })
+    if (term === node.raft.term) cluster.post(node, event.from, { kind: 'clear', term, at, round: ALWAYS })
   },
 }
 
@@ -213,8 +193,7 @@ export const clearsByMajority: Variant = {
     for (const [to, { suspicion }] of followers) {
       if (suspicion === undefined || comparePositions(suspicion.match, commit) < 0) continue
       const confirmed = [...followers].filter(
-        ([other, { round, match }]) =>
-          other !== to && round >= suspicion.round && comparePositions(match, commit) >= 0,
+        ([other, { round, match }]) => other !== to && round >= suspicion.round && comparePositions(match, commit) >= 0,
       )
       if (confirmed.length + 1 <= cluster.nodes.length / 2) continue
       cluster.post(node, to, { kind: 'clear', term, at: commit, round: ALWAYS })
@@ -230,8 +209,7 @@ export const grantsNameNoCandidacy: Variant = {
     if (message.kind === 'vote') node.candidacy = message.candidacy
     return message
   },
-  incoming: (node, message) =>
-    message.kind === 'vote-grant' ? { ...message, candidacy: node.candidacy } : message,
+  incoming: (node, message) => (message.kind === 'vote-grant' ? { ...message, candidacy: node.candidacy } : message),
 }
 
 /** Law R10: the follower would keep what the removed tombstones ended. */

@@ -66,10 +66,7 @@ export function foreignBatch(batch: ForeignBatch): Uint8Array {
   head.writeInt16BE((batch.attributes ?? 0) | codecId(codec), header.ATTRIBUTES_AT)
   head.writeInt32BE(batch.lastOffsetDelta ?? records.length - 1, header.LAST_OFFSET_DELTA_AT)
   head.writeBigInt64BE(base, header.BASE_TIMESTAMP_AT)
-  const largest = records.reduce(
-    (most, { timestamp }) => (timestamp > most ? timestamp : most),
-    base,
-  )
+  const largest = records.reduce((most, { timestamp }) => (timestamp > most ? timestamp : most), base)
   head.writeBigInt64BE(batch.maxTimestamp ?? largest, header.MAX_TIMESTAMP_AT)
   head.writeBigInt64BE(batch.producerId ?? -1n, header.PRODUCER_ID_AT)
   head.writeInt16BE(batch.producerEpoch ?? -1, header.PRODUCER_EPOCH_AT)
@@ -84,8 +81,7 @@ const INT32_BOUNDARIES = [-(2 ** 31), -2, -1, 0, 1, 2 ** 31 - 1]
 export function oddBatch(choices: readonly number[]): ForeignBatch {
   let next = 0
   const pick = <T>(values: readonly T[]): T => values[choices[next++]! % values.length]!
-  const maybe = <T>(values: readonly T[]): T | undefined =>
-    pick([false, true]) ? pick(values) : undefined
+  const maybe = <T>(values: readonly T[]): T | undefined => (pick([false, true]) ? pick(values) : undefined)
   return {
     records: Array.from({ length: pick([1, 2, 3, 4]) }, () => ({
       timestamp: pick(BOUNDARY_VALUES),

@@ -2,14 +2,7 @@
 
 import * as header from '../batch-header.ts'
 import { sealBatch } from '../build.ts'
-import {
-  codecId,
-  codecOf,
-  compress,
-  decompress,
-  UNCOMPRESSED_BYTES_MAX,
-  type Codec,
-} from '../codecs.ts'
+import { codecId, codecOf, compress, decompress, UNCOMPRESSED_BYTES_MAX, type Codec } from '../codecs.ts'
 import { BadBatchError } from '../read.ts'
 
 /**

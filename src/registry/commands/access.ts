@@ -77,10 +77,7 @@ export class RegistryAccess {
     if ('subject' in command) this.require(operation, command.subject)
     else this.require(operation, 'scope' in command ? command.scope : GLOBAL_SCOPE)
     // An importer chooses ids, which all subjects of the context share.
-    if (
-      command.kind === 'checkImport' ||
-      (command.kind === 'setMode' && command.mode === 'IMPORT')
-    ) {
+    if (command.kind === 'checkImport' || (command.kind === 'setMode' && command.mode === 'IMPORT')) {
       this.require(alterConfigs, GLOBAL_SCOPE)
     }
     // It does what the compatibility level NONE would.

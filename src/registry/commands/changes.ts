@@ -6,19 +6,8 @@ import { RegistryError, subjectNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryRecord } from '../state/records.ts'
 import { entryBytes, type RegistryTable } from '../state/table.ts'
-import {
-  contextOfSubject,
-  DEFAULT_CONTEXT,
-  GLOBAL_SCOPE,
-  joinSubject,
-  splitSubject,
-} from '../subjects.ts'
-import {
-  LATEST_VERSION,
-  type RegistryChangeKind,
-  type RegistryCommand,
-  type RegistryResult,
-} from './commands.ts'
+import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE, joinSubject, splitSubject } from '../subjects.ts'
+import { LATEST_VERSION, type RegistryChangeKind, type RegistryCommand, type RegistryResult } from './commands.ts'
 import {
   followAlias,
   isLiveVersion,
@@ -160,11 +149,7 @@ const CHANGES: Changes = {
       ? [...table.scopesWithMode()].filter((one) => contextOfSubject(one) === context)
       : [scope].filter(() => old !== undefined)
     for (const one of scopes) access.require(AclOperation.alterConfigs, one)
-    const records = scopes.map((subject): RegistryRecord => ({
-      keytype: 'MODE',
-      key: { subject },
-      value: null,
-    }))
+    const records = scopes.map((subject): RegistryRecord => ({ keytype: 'MODE', key: { subject }, value: null }))
     return { records, result: old ?? table.effectiveMode(scope) }
   },
 }
@@ -177,11 +162,7 @@ export async function decideRegistryChange(
 }
 
 /** The global scope stands for the default context here, because other contexts have ids of their own. */
-function hasSubjects(
-  table: RegistryTable,
-  scope: string,
-  counts: (version: SubjectVersion) => boolean,
-): boolean {
+function hasSubjects(table: RegistryTable, scope: string, counts: (version: SubjectVersion) => boolean): boolean {
   const { context, name } = splitSubject(scope)
   if (name !== '') return table.versions(scope).some(counts)
   for (const subject of table.subjectsFrom(scope)) {
@@ -192,16 +173,10 @@ function hasSubjects(
 }
 
 /** A soft-deleted schema can still be fetched by its id, so it keeps its references from being deleted permanently. */
-function requireUnreferenced(
-  table: RegistryTable,
-  targets: readonly SubjectVersion[],
-  permanent: boolean,
-): void {
+function requireUnreferenced(table: RegistryTable, targets: readonly SubjectVersion[], permanent: boolean): void {
   const going = new Set(targets)
   for (const target of targets) {
-    const referrer = table
-      .referrers(target)
-      .find((one) => !going.has(one) && (permanent || !one.deleted))
+    const referrer = table.referrers(target).find((one) => !going.has(one) && (permanent || !one.deleted))
     if (referrer === undefined) continue
     throw new RegistryError(
       'referenceExists',
@@ -212,11 +187,7 @@ function requireUnreferenced(
 }
 
 /** An id's RETIRED_ID record is in the same batch as its last tombstone, so no prefix of the log forgets the id. */
-function purge(
-  table: RegistryTable,
-  subject: string,
-  targets: readonly SubjectVersion[],
-): RegistryRecord[] {
+function purge(table: RegistryTable, subject: string, targets: readonly SubjectVersion[]): RegistryRecord[] {
   const context = contextOfSubject(subject)
   const going = new Set(targets)
   const records: RegistryRecord[] = []

@@ -112,9 +112,7 @@ export interface ImportVerdict {
   /** In the plan's order: why it would be refused, or null. */
   readonly versions: readonly (string | null)[]
   readonly configs: readonly (string | null)[]
-  readonly limits: Readonly<
-    Record<'schemaBytes' | 'versions' | 'freeBytes' | 'freeContexts', number>
-  >
+  readonly limits: Readonly<Record<'schemaBytes' | 'versions' | 'freeBytes' | 'freeContexts', number>>
 }
 
 /** Each entry is the command's arguments and its result. */
@@ -124,8 +122,7 @@ interface Queries {
   versions: [OfSubject & Sliced & { deleted: DeletedFilter }, readonly number[]]
   version: [OfVersion & Formatted & { deleted: boolean }, SubjectVersion]
   withMetadata: [
-    OfSubject &
-      Formatted & { properties: readonly (readonly [string, string])[]; deleted: boolean },
+    OfSubject & Formatted & { properties: readonly (readonly [string, string])[]; deleted: boolean },
     SubjectVersion,
   ]
   referrers: [OfVersion & Sliced & { deleted?: boolean }, readonly number[]]
@@ -147,17 +144,11 @@ interface Queries {
 
 interface Changes {
   /** `force` skips the compatibility check. */
-  register: [
-    OfInput & Formatted & { force?: boolean },
-    { registered: SubjectVersion; isNew: boolean },
-  ]
+  register: [OfInput & Formatted & { force?: boolean }, { registered: SubjectVersion; isNew: boolean }]
   deleteVersion: [OfVersion & { permanent: boolean }, number]
   deleteSubject: [OfSubject & { permanent: boolean }, readonly number[]]
   deleteContext: [{ context: string }, null]
-  setConfig: [
-    { scope: string; config: RegistryConfig; clear?: readonly string[] | undefined },
-    null,
-  ]
+  setConfig: [{ scope: string; config: RegistryConfig; clear?: readonly string[] | undefined }, null]
   deleteConfig: [{ scope: string }, RegistryConfig]
   setMode: [{ scope: string; mode: RegistryMode; force: boolean }, null]
   /** `recursive` also deletes the modes of a context's subjects. */
@@ -189,8 +180,6 @@ const CHANGE_KINDS: Readonly<Record<RegistryChangeKind, true>> = {
   reserveIds: true,
 }
 
-export function isRegistryChange(
-  command: RegistryCommand,
-): command is RegistryCommand<RegistryChangeKind> {
+export function isRegistryChange(command: RegistryCommand): command is RegistryCommand<RegistryChangeKind> {
   return Object.hasOwn(CHANGE_KINDS, command.kind)
 }

@@ -32,10 +32,7 @@ function configured(config: RegistryConfig, { metadata, ruleSet }: DataContract)
 }
 
 /** The input's metadata and rules, or else the latest version's, between those of the config. */
-export function requestedContract(
-  table: RegistryTable,
-  { subject, input }: ContractRequest,
-): DataContract {
+export function requestedContract(table: RegistryTable, { subject, input }: ContractRequest): DataContract {
   const latest = table.versions(subject).findLast(isLiveVersion)
   return configured(table.effectiveConfig(subject), {
     metadata: input.metadata ?? latest?.metadata,
@@ -44,11 +41,7 @@ export function requestedContract(
 }
 
 /** It states its version if the request names one, or if the metadata that it gets does. */
-export function contractOfNewVersion(
-  table: RegistryTable,
-  request: ContractRequest,
-  version: number,
-): DataContract {
+export function contractOfNewVersion(table: RegistryTable, request: ContractRequest, version: number): DataContract {
   const contract = requestedContract(table, request)
   if (request.input.version === undefined && statedVersion(contract) === undefined) return contract
   const stated = { properties: { [VERSION_PROPERTY]: String(version) } }
@@ -68,10 +61,7 @@ export const followsConfig = (config: RegistryConfig, version: SubjectVersion): 
   isSameContract(version, configured(config, version))
 
 /** A test for versions. Metadata and rules count only if the input has them, with or without those of the config. */
-export function hasContractOf(
-  table: RegistryTable,
-  request: ContractRequest,
-): (version: SubjectVersion) => boolean {
+export function hasContractOf(table: RegistryTable, request: ContractRequest): (version: SubjectVersion) => boolean {
   const { input } = request
   const merged = requestedContract(table, request)
   const agrees = (version: SubjectVersion, part: keyof DataContract): boolean =>

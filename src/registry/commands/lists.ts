@@ -15,10 +15,7 @@ type Steps<Item> = Iterable<readonly [ListCursor, Item | undefined]>
 export const passesDeletedFilter = (filter: DeletedFilter, isDeleted: boolean): boolean =>
   filter === 'with' || isDeleted === (filter === 'only')
 
-export function listSubjects(
-  context: RegistryQueryContext,
-  request: SubjectListRequest,
-): ListPage<string> {
+export function listSubjects(context: RegistryQueryContext, request: SubjectListRequest): ListPage<string> {
   function* steps(): Steps<string> {
     for (const [subject, matches] of candidates(context, request, AclOperation.describe)) {
       if (subject === request.after?.subject) continue
@@ -30,17 +27,12 @@ export function listSubjects(
   return pageOf(steps(), request)
 }
 
-export function listSchemas(
-  context: RegistryQueryContext,
-  request: SubjectListRequest,
-): ListPage<SubjectVersion> {
+export function listSchemas(context: RegistryQueryContext, request: SubjectListRequest): ListPage<SubjectVersion> {
   const { after, deleted, latestOnly } = request
   function* steps(): Steps<SubjectVersion> {
     for (const [subject, matches] of candidates(context, request, AclOperation.read)) {
       const versions = context.table.versions(subject)
-      const listed = matches
-        ? versions.filter((one) => passesDeletedFilter(deleted, one.deleted))
-        : []
+      const listed = matches ? versions.filter((one) => passesDeletedFilter(deleted, one.deleted)) : []
       if (listed.length === 0) yield [{ subject, version: 0 }, undefined]
       for (const one of latestOnly ? listed.slice(-1) : listed) {
         if (subject === after?.subject && one.version <= after.version) continue

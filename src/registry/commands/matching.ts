@@ -30,14 +30,10 @@ export async function lookUpVersion(
   const { subject, input } = command
   const schema = await canonicalize(context, { ...command, lenient: true })
   const isGenerated =
-    input.schemaType === 'PROTOBUF' &&
-    (isProtoDescriptor(input.schema) || input.schema.includes('map_entry'))
-  const ignoresSpelling =
-    command.normalize || table.effectiveConfig(subject).normalize === true || isGenerated
+    input.schemaType === 'PROTOBUF' && (isProtoDescriptor(input.schema) || input.schema.includes('map_entry'))
+  const ignoresSpelling = command.normalize || table.effectiveConfig(subject).normalize === true || isGenerated
   for (const deleted of command.deleted ? [false, true] : [false]) {
-    const candidates = table
-      .versions(subject)
-      .filter((one) => one.deleted === deleted && hasNumberOf(input, one))
+    const candidates = table.versions(subject).filter((one) => one.deleted === deleted && hasNumberOf(input, one))
     const found = await search(context, { subject, input, schema, candidates, ignoresSpelling })
     if (found !== undefined) return found
   }
@@ -54,9 +50,7 @@ export async function repeatedVersion(
   const config = table.effectiveConfig(subject)
   const live = table.versions(subject).filter(isLiveVersion)
   const among = (candidates: readonly SubjectVersion[]) =>
-    search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) =>
-      followsConfig(config, one),
-    )
+    search(context, { subject, input, schema, candidates, ignoresSpelling: false }, (one) => followsConfig(config, one))
   const eligible = input.version === LATEST_VERSION ? live.slice(-1) : live
   const found = await among(eligible.filter((one) => hasNumberOf(input, one)))
   // Metadata that was copied from another version states that version. The first registration corrected it.
@@ -66,10 +60,7 @@ export async function repeatedVersion(
   return among(live.slice(-1).filter((one) => hasNumberOf({ version: input.version }, one)))
 }
 
-function hasNumberOf(
-  input: Pick<SchemaInput, 'version' | 'metadata'>,
-  one: SubjectVersion,
-): boolean {
+function hasNumberOf(input: Pick<SchemaInput, 'version' | 'metadata'>, one: SubjectVersion): boolean {
   const { version = LATEST_VERSION } = input
   const stated = statedVersion(input)
   return (
@@ -97,8 +88,7 @@ async function search(
   if (wanted === undefined) return undefined
   for (const one of alike.toReversed()) {
     // It may have been deleted, with its references, while another was being parsed.
-    const isUnchanged = (): boolean =>
-      context.table.version(subject, one.version)?.deleted === one.deleted
+    const isUnchanged = (): boolean => context.table.version(subject, one.version)?.deleted === one.deleted
     if (!isUnchanged()) continue
     if ((await comparableDigest(context, subject, one)) === wanted && isUnchanged()) return one
   }
@@ -108,9 +98,7 @@ async function search(
 function maySpellSameSchema({ schema, ignoresSpelling }: Search, one: SubjectVersion): boolean {
   if (one.schemaType !== schema.schemaType) return false
   if (schema.references.length > 0 || one.references.length === 0) {
-    return (
-      ignoresSpelling && isSameJson(sortedByName(one.references), sortedByName(schema.references))
-    )
+    return ignoresSpelling && isSameJson(sortedByName(one.references), sortedByName(schema.references))
   }
   // A generated Avro class has its references inlined, and Protobuf's built-in imports need none.
   if (schema.schemaType === 'AVRO') return true

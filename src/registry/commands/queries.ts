@@ -4,27 +4,10 @@ import { AclOperation } from '../../security/rights.ts'
 import { RegistryError, schemaNotFound, versionNotFound } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import type { RegistryTable } from '../state/table.ts'
-import {
-  contextOfSubject,
-  DEFAULT_CONTEXT,
-  GLOBAL_SCOPE,
-  joinSubject,
-  settlesContext,
-} from '../subjects.ts'
+import { contextOfSubject, DEFAULT_CONTEXT, GLOBAL_SCOPE, joinSubject, settlesContext } from '../subjects.ts'
 import { schemaIdProblem } from '../validation/subject-names.ts'
-import {
-  LATEST_VERSION,
-  type RegistryCommand,
-  type RegistryQueryKind,
-  type RegistryResult,
-} from './commands.ts'
-import {
-  followAlias,
-  isLiveVersion,
-  type RegistryQueryContext,
-  requireVersion,
-  requireVersions,
-} from './context.ts'
+import { LATEST_VERSION, type RegistryCommand, type RegistryQueryKind, type RegistryResult } from './commands.ts'
+import { followAlias, isLiveVersion, type RegistryQueryContext, requireVersion, requireVersions } from './context.ts'
 import { requestedContract } from './data-contract.ts'
 import { checkImport } from './imports.ts'
 import { listSchemas, listSubjects, passesDeletedFilter } from './lists.ts'
@@ -77,11 +60,7 @@ const QUERIES: Queries = {
   byId: (context, command) => {
     const found = context.access.firstReadable(versionsWithId(context.table, command))
     const maxId = context.table.highestIds.get(contextOfSubject(found.subject))?.highest ?? 0
-    return inFormat(
-      context,
-      command.withMaxId === true ? { ...found, maxId } : found,
-      command.format,
-    )
+    return inFormat(context, command.withMaxId === true ? { ...found, maxId } : found, command.format)
   },
 
   byGuid: (context, { guid, format }) =>
@@ -100,10 +79,7 @@ const QUERIES: Queries = {
     usages([...new Set(usersOfId(context, command).map(({ subject }) => subject))], command),
 
   versionsOfId: (context, command) =>
-    usages(usersOfId(context, command), command).map(({ subject, version }) => ({
-      subject,
-      version,
-    })),
+    usages(usersOfId(context, command), command).map(({ subject, version }) => ({ subject, version })),
 
   lookUp: async (context, command) => {
     requireVersions(context.table, command.subject, command.deleted)
@@ -117,38 +93,23 @@ const QUERIES: Queries = {
     const { subject, version } = command
     // A subject's first schema is compatible with the "latest" version. A missing subject is no error here, a missing version is.
     const isFirst = !table.versions(subject).some(isLiveVersion)
-    if (isFirst && version !== undefined && version !== LATEST_VERSION)
-      throw versionNotFound(version)
-    const versions =
-      version === undefined || isFirst
-        ? undefined
-        : [requireVersion(table, { subject, version }, false)]
+    if (isFirst && version !== undefined && version !== LATEST_VERSION) throw versionNotFound(version)
+    const versions = version === undefined || isFirst ? undefined : [requireVersion(table, { subject, version }, false)]
     const schema = await canonicalize(context, { ...command, lenient: false })
-    return compatibilityProblems(
-      context,
-      subject,
-      { ...schema, ...requestedContract(table, command) },
-      versions,
-    )
+    return compatibilityProblems(context, subject, { ...schema, ...requestedContract(table, command) }, versions)
   },
 
   config: ({ table }, { scope, inherit }) => {
     if (inherit || scope === GLOBAL_SCOPE) return table.effectiveConfig(scope)
     const config = table.config(scope)
     if (config !== undefined) return config
-    throw new RegistryError(
-      'configNotSet',
-      `Subject '${scope}' does not have subject-level compatibility configured`,
-    )
+    throw new RegistryError('configNotSet', `Subject '${scope}' does not have subject-level compatibility configured`)
   },
 
   mode: ({ table }, { scope, inherit }) => {
     const mode = inherit || scope === GLOBAL_SCOPE ? table.effectiveMode(scope) : table.mode(scope)
     if (mode !== undefined) return mode
-    throw new RegistryError(
-      'modeNotSet',
-      `Subject '${scope}' does not have subject-level mode configured`,
-    )
+    throw new RegistryError('modeNotSet', `Subject '${scope}' does not have subject-level mode configured`)
   },
 
   contexts: ({ table, access }, command) => {
@@ -214,7 +175,5 @@ function usersOfId(
   return versions
     .filter((one) => command.deleted || !one.deleted)
     .filter(({ subject }) => access.allows(AclOperation.describe, subject))
-    .toSorted((a, b) =>
-      a.subject === b.subject ? a.version - b.version : a.subject < b.subject ? -1 : 1,
-    )
+    .toSorted((a, b) => (a.subject === b.subject ? a.version - b.version : a.subject < b.subject ? -1 : 1))
 }

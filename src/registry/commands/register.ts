@@ -1,13 +1,6 @@
 // Decides a registration. An id stands for one content for ever: it is reused only for equal content, also in IMPORT mode.
 
-import {
-  asGuid,
-  contentDigest,
-  contentFingerprint,
-  isSameContent,
-  mergeMetadata,
-  mergeRuleSets,
-} from '../content.ts'
+import { asGuid, contentDigest, contentFingerprint, isSameContent, mergeMetadata, mergeRuleSets } from '../content.ts'
 import { RegistryError } from '../errors.ts'
 import { SCHEMA_ID_MAX, type SchemaContent, type SubjectVersion } from '../model.ts'
 import { nextSchemaId } from '../state/ids.ts'
@@ -28,9 +21,7 @@ import { canonicalize, compatibilityProblems, inFormat } from './schemas.ts'
 
 type Register = RegistryCommand<'register'>
 type Registered = RegistryResult<'register'>
-type Placed = Pick<SubjectVersion, 'id' | 'version' | 'deleted'> & {
-  readonly guid?: string | undefined
-}
+type Placed = Pick<SubjectVersion, 'id' | 'version' | 'deleted'> & { readonly guid?: string | undefined }
 
 /** Metadata and rules accumulate from the request and the config. */
 const CONTRACT_CHARACTERS_MAX = 256 * 1024
@@ -76,18 +67,13 @@ export async function decideRegister(
     throw notPermitted(`Subject ${subject} is not in import mode, so a schema cannot have an id`)
   }
   const { version, isNew } =
-    input.id === undefined
-      ? await nextVersion(context, command)
-      : await importedVersion(context, command, input.id)
+    input.id === undefined ? await nextVersion(context, command) : await importedVersion(context, command, input.id)
   if (!isImport) requireAsAsked(command, version)
   if (isNew && contextOfSubject(subject) === GLOBAL_CONTEXT) {
     throw new RegistryError('invalidSubject', `The context ${GLOBAL_CONTEXT} has no subjects.`)
   }
   const records = isNew ? recordsOfVersion(context, version) : []
-  return {
-    records,
-    result: { registered: await inFormat(context, version, command.format), isNew },
-  }
+  return { records, result: { registered: await inFormat(context, version, command.format), isNew } }
 }
 
 async function nextVersion(context: RegistryChangeContext, command: Register) {
@@ -104,14 +90,10 @@ async function nextVersion(context: RegistryChangeContext, command: Register) {
   requireWritable(table, subject)
   const version = versionAfterLast(table, subject)
   if (![undefined, LATEST_VERSION, version].includes(input.version)) {
-    throw new RegistryError(
-      'invalidSchema',
-      `The next version of ${subject} is ${version}, not ${input.version}.`,
-    )
+    throw new RegistryError('invalidSchema', `The next version of ${subject} is ${version}, not ${input.version}.`)
   }
   const content = { ...schema, ...contractOfNewVersion(table, command, version) }
-  const reasons =
-    command.force === true ? [] : await compatibilityProblems(context, subject, content)
+  const reasons = command.force === true ? [] : await compatibilityProblems(context, subject, content)
   if (reasons.length > 0) {
     throw new RegistryError(
       'incompatibleSchema',
@@ -142,9 +124,7 @@ async function importedVersion(context: RegistryChangeContext, command: Register
   const schemaContext = contextOfSubject(subject)
   const [owner] = table.withId(schemaContext, id)
   if (owner !== undefined && !isSameContent(owner, content)) {
-    throw notPermitted(
-      `Overwrite new schema with id ${id} is not permitted: another schema has that id.`,
-    )
+    throw notPermitted(`Overwrite new schema with id ${id} is not permitted: another schema has that id.`)
   }
   const retired = table.retiredDigest(schemaContext, id)
   if (retired !== undefined && retired !== contentDigest(content)) {
@@ -154,20 +134,14 @@ async function importedVersion(context: RegistryChangeContext, command: Register
   }
   const number = input.version === LATEST_VERSION ? undefined : input.version
   const existing =
-    number === undefined
-      ? table.versions(subject).findLast((one) => one.id === id)
-      : table.version(subject, number)
+    number === undefined ? table.versions(subject).findLast((one) => one.id === id) : table.version(subject, number)
   if (existing !== undefined && existing.id !== id) {
-    throw notPermitted(
-      `Version ${existing.version} of ${subject} exists with the id ${existing.id}.`,
-    )
+    throw notPermitted(`Version ${existing.version} of ${subject} exists with the id ${existing.id}.`)
   }
   const deleted = input.deleted ?? false
   // An import may undelete a version, but not delete one: that needs another ACL and a check of references.
   if (existing?.deleted === false && deleted) {
-    throw notPermitted(
-      `Version ${existing.version} of ${subject} is live; use DELETE to delete it.`,
-    )
+    throw notPermitted(`Version ${existing.version} of ${subject} is live; use DELETE to delete it.`)
   }
   if (existing?.deleted === deleted) return { version: existing, isNew: false }
   const version = existing?.version ?? number ?? versionAfterLast(table, subject)
@@ -177,8 +151,7 @@ async function importedVersion(context: RegistryChangeContext, command: Register
 
 function versionAfterLast(table: RegistryTable, subject: string): number {
   const version = (table.versions(subject).at(-1)?.version ?? 0) + 1
-  if (version > SCHEMA_ID_MAX)
-    throw notPermitted(`Subject ${subject} has used all version numbers.`)
+  if (version > SCHEMA_ID_MAX) throw notPermitted(`Subject ${subject} has used all version numbers.`)
   return version
 }
 
@@ -190,10 +163,7 @@ function newVersion(
 ): SubjectVersion {
   const { schemaType, schema, references, metadata, ruleSet } = content
   if (JSON.stringify([metadata, ruleSet]).length > CONTRACT_CHARACTERS_MAX) {
-    throw new RegistryError(
-      'schemaTooLarge',
-      `The metadata and rule set exceed ${CONTRACT_CHARACTERS_MAX} characters.`,
-    )
+    throw new RegistryError('schemaTooLarge', `The metadata and rule set exceed ${CONTRACT_CHARACTERS_MAX} characters.`)
   }
   const isFree = (guid: string): boolean => {
     const holder = table.withHash(guid).find((one) => one.guid === guid)
@@ -211,10 +181,7 @@ function newVersion(
   }
 }
 
-function recordsOfVersion(
-  { table, checkLimit }: RegistryChangeContext,
-  value: SubjectVersion,
-): RegistryRecord[] {
+function recordsOfVersion({ table, checkLimit }: RegistryChangeContext, value: SubjectVersion): RegistryRecord[] {
   const { subject, version } = value
   const context = contextOfSubject(subject)
   checkLimit('chronik.schema.registry.versions.max', table.versions(subject).length + 1)

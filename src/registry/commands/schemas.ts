@@ -10,8 +10,7 @@ import { referencedSubject, type RegistryTable } from '../state/table.ts'
 import { LATEST_VERSION, type SchemaInput } from './commands.ts'
 import { isLiveVersion, type RegistryQueryContext } from './context.ts'
 
-const invalid = (message: string): RegistryError =>
-  new RegistryError('invalidSchema', `Invalid schema: ${message}`)
+const invalid = (message: string): RegistryError => new RegistryError('invalidSchema', `Invalid schema: ${message}`)
 
 /** Throws RegistryError. */
 export function requireSchemaValue<Value>(result: SchemaResult<Value>): Value {
@@ -36,9 +35,7 @@ export function schemaSourceOf(
     for (const reference of direct) {
       if (names.has(reference.name)) continue
       if (names.add(reference.name).size > SCHEMA_LIMITS.referencesMax) {
-        throw invalid(
-          `it has more than ${SCHEMA_LIMITS.referencesMax} references, counting indirect ones`,
-        )
+        throw invalid(`it has more than ${SCHEMA_LIMITS.referencesMax} references, counting indirect ones`)
       }
       const target = table.version(referencedSubject(referrer, reference), reference.version)
       if (target === undefined) throw missingReference(reference)
@@ -69,8 +66,7 @@ export async function canonicalize(
   { table, access, formats }: RegistryQueryContext,
   { subject, input, lenient, ...options }: CanonicalizeOptions,
 ): Promise<SchemaContent> {
-  if (input.schema === '')
-    throw invalid('the field "schema" is missing or empty; it takes the schema as a string')
+  if (input.schema === '') throw invalid('the field "schema" is missing or empty; it takes the schema as a string')
   const config = table.effectiveConfig(subject)
   const normalize = options.isImport !== true && (options.normalize || config.normalize === true)
   const references = input.references.map((reference) => {
@@ -113,8 +109,7 @@ export async function compatibilityProblems(
   const config = table.effectiveConfig(subject)
   const { compatibilityLevel: level = 'BACKWARD', compatibilityGroup: group = '' } = config
   if (level === 'NONE') return []
-  const groupOf = ({ metadata }: SchemaContent) =>
-    new Map(Object.entries(metadata?.properties ?? {})).get(group)
+  const groupOf = ({ metadata }: SchemaContent) => new Map(Object.entries(metadata?.properties ?? {})).get(group)
   const compared = versions
     .filter((one) => group === '' || groupOf(one) === groupOf(content))
     .slice(level.endsWith('_TRANSITIVE') ? 0 : -1)

@@ -50,8 +50,7 @@ export class RegistryApi {
     const segments = hasContext ? all.slice(2) : all
     const matching = ROUTES.filter(
       ({ pattern }) =>
-        pattern.length === segments.length &&
-        pattern.every((part, i) => part.startsWith('{') || part === segments[i]),
+        pattern.length === segments.length && pattern.every((part, i) => part.startsWith('{') || part === segments[i]),
     )
     if (matching.length === 0) throw new RegistryError('notFound', 'HTTP 404 Not Found')
     const found = matching.find((one) => one.method === (method === 'HEAD' ? 'GET' : method))
@@ -89,10 +88,7 @@ export class RegistryApi {
       const isRefusal = error instanceof RegistryError && !isUnknownOutcome(error)
       // The authorizer has logged a denial.
       if (!isRefusal || error.status !== 403) {
-        auditRegistryChange(log, asker, {
-          change: command,
-          outcome: isRefusal ? 'failed' : 'unknown',
-        })
+        auditRegistryChange(log, asker, { change: command, outcome: isRefusal ? 'failed' : 'unknown' })
       }
       throw error
     }

@@ -32,12 +32,7 @@ export function auditRegistryChange(
 ): void {
   const fields = fieldsOf(change, result)
   if (fields === undefined) return
-  auditChange(log, asker, {
-    action: ACTIONS[change.kind],
-    message: MESSAGES[outcome],
-    outcome,
-    fields,
-  })
+  auditChange(log, asker, { action: ACTIONS[change.kind], message: MESSAGES[outcome], outcome, fields })
 }
 
 /** Undefined: nothing was changed. Serializers repeat their registrations at every start. */
@@ -70,11 +65,7 @@ function fieldsOf(change: Change, result: unknown): LogFields | undefined {
     case 'reserveIds':
       return result === false ? undefined : { context: change.context, reservedUpTo: change.upTo }
     case 'deleteMode':
-      return {
-        subject: change.scope,
-        reset: true,
-        ...(change.recursive === true ? { recursive: true } : {}),
-      }
+      return { subject: change.scope, reset: true, ...(change.recursive === true ? { recursive: true } : {}) }
     default:
       return { subject: change.scope, reset: true }
   }

@@ -25,15 +25,7 @@ const RULE_KINDS = ['TRANSFORM', 'CONDITION'] as const
 const MIGRATION_MODES = ['UPGRADE', 'DOWNGRADE', 'UPDOWN'] as const
 const RECORD_MODES = ['WRITE', 'READ', 'WRITEREAD'] as const
 /** Registries add these to the versions that they return, and tools send such a version back. They describe it, and set nothing. */
-const DESCRIPTIVE_FIELDS = [
-  'subject',
-  'ts',
-  'md5',
-  'maxId',
-  'schemaTags',
-  'aliases',
-  'associations',
-]
+const DESCRIPTIVE_FIELDS = ['subject', 'ts', 'md5', 'maxId', 'schemaTags', 'aliases', 'associations']
 /** Checks of Confluent's registry that this one never makes, so they can only be false. */
 const ABSENT_CHECKS = ['validateFields', 'validateRules']
 export const IMPORT_PLAN_ITEMS_MAX = 500
@@ -98,11 +90,7 @@ class Fields {
   }
 
   /** Clients match on the start of Confluent's message, so `what` is its word for the field. */
-  oneOf<Value extends string>(
-    name: string,
-    values: readonly Value[],
-    what = 'request',
-  ): Value | undefined {
+  oneOf<Value extends string>(name: string, values: readonly Value[], what = 'request'): Value | undefined {
     const given = this.string(name)?.toUpperCase() ?? ''
     const value = values.find((one) => one === given)
     if (given === '' || value !== undefined) return value
@@ -239,9 +227,7 @@ function ruleOf(value: unknown, isMigration: boolean): SchemaRule {
   const fields = new Fields(value, 'a rule', 'invalidRuleSet')
   const name = fields.string('name') ?? ''
   if (name === '') throw fields.error('a rule needs a name')
-  const texts = ['doc', 'type', 'expr', 'onSuccess', 'onFailure'].map(
-    (field) => [field, fields.string(field)] as const,
-  )
+  const texts = ['doc', 'type', 'expr', 'onSuccess', 'onFailure'].map((field) => [field, fields.string(field)] as const)
   const mode = fields.oneOf('mode', isMigration ? MIGRATION_MODES : RECORD_MODES)
   if (isMigration && mode === undefined) throw fields.error('a migration rule needs a mode')
   const rule = present({

@@ -43,13 +43,7 @@ export async function runAtFeatureLevel(
     const result = await run({ ...command, input: { ...command.input, version: undefined } })
     const { subject, version } = result.registered
     if (result.isNew || command.input.id !== undefined) return result
-    const versions = await run({
-      kind: 'versions',
-      subject,
-      deleted: 'without',
-      offset: 0,
-      limit: SCHEMA_ID_MAX,
-    })
+    const versions = await run({ kind: 'versions', subject, deleted: 'without', offset: 0, limit: SCHEMA_ID_MAX })
     if (versions.at(-1) === version) return result
   }
   throw new RegistryError(

@@ -17,9 +17,7 @@ import { GUID_PATTERN, parseSchemaBody } from './bodies.ts'
 /** Some clients add their parameters to every request, so the list is not per route. Scripts add `_` to bypass a cache. */
 const PARAMETERS: ReadonlySet<string> = new Set(
   `_ contextPrefix defaultToGlobal deleted deletedOnly deleted_only fetchMaxId force format key latestOnly limit normalize offset
-  permanent recursive referenceFormat reference_format subject subjectPrefix value verbose`.split(
-    /\s+/,
-  ),
+  permanent recursive referenceFormat reference_format subject subjectPrefix value verbose`.split(/\s+/),
 )
 
 /** Confluent's registry has these. Like it, this one returns the stored text for a format that it has never heard of. */
@@ -84,8 +82,7 @@ export class RestRequest {
 
   get schemaId(): { readonly id: number; readonly scope: string } {
     const text = this.param('id')
-    if (!/^-?\d{1,10}$/.test(text))
-      throw new RegistryError('notFound', 'A schema id is an integer.')
+    if (!/^-?\d{1,10}$/.test(text)) throw new RegistryError('notFound', 'A schema id is an integer.')
     return { id: Number(text), scope: parseScope(this.query.get('subject') ?? '', this.context) }
   }
 

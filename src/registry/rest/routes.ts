@@ -14,12 +14,7 @@ import { RegistryError } from '../errors.ts'
 import type { SubjectVersion } from '../model.ts'
 import { referencedSubject } from '../state/table.ts'
 import { ANY_CONTEXT, DEFAULT_CONTEXT, parseContext, splitSubject } from '../subjects.ts'
-import {
-  parseConfigBody,
-  parseImportPlanBody,
-  parseModeBody,
-  parseReservationBody,
-} from './bodies.ts'
+import { parseConfigBody, parseImportPlanBody, parseModeBody, parseReservationBody } from './bodies.ts'
 import type { RestRequest } from './request.ts'
 
 export type RunRegistryCommand = <Kind extends RegistryCommandKind>(
@@ -52,10 +47,7 @@ function versionJson(one: SubjectVersion) {
   return { subject, version, id, ...contentJson(one), ts, deleted }
 }
 
-function inReferenceFormat<Version extends SubjectVersion>(
-  request: RestRequest,
-  one: Version,
-): Version {
+function inReferenceFormat<Version extends SubjectVersion>(request: RestRequest, one: Version): Version {
   if (!request.qualifiesReferences) return one
   const references = one.references.map((reference) => ({
     ...reference,
@@ -67,10 +59,7 @@ function inReferenceFormat<Version extends SubjectVersion>(
 async function getVersion(request: RestRequest, run: RunRegistryCommand) {
   const { subject, version, format } = request
   const deleted = request.flag('deleted')
-  return inReferenceFormat(
-    request,
-    await run({ kind: 'version', subject, version, format, deleted }),
-  )
+  return inReferenceFormat(request, await run({ kind: 'version', subject, version, format, deleted }))
 }
 
 async function getById(request: RestRequest, run: RunRegistryCommand) {
@@ -128,8 +117,7 @@ async function list<Item>(
 }
 
 const SETTINGS: Readonly<Record<string, RegistryRoute>> = {
-  'GET /config': (request, run) =>
-    run({ kind: 'config', scope: request.scope, inherit: inherits(request) }),
+  'GET /config': (request, run) => run({ kind: 'config', scope: request.scope, inherit: inherits(request) }),
   'PUT /config': async ({ scope, body }, run) => {
     const { config, clear, unchanged } = parseConfigBody(body)
     if ((config.alias ?? '') !== '' && splitSubject(scope).name === '') {
@@ -149,31 +137,22 @@ const SETTINGS: Readonly<Record<string, RegistryRoute>> = {
     return { mode }
   },
   'DELETE /mode': async (request, run) => ({
-    mode: await run({
-      kind: 'deleteMode',
-      scope: request.scope,
-      recursive: request.flag('recursive'),
-    }),
+    mode: await run({ kind: 'deleteMode', scope: request.scope, recursive: request.flag('recursive') }),
   }),
 }
 
 /** A client whose base URL names a context takes that context's settings for the global ones, which always exist. */
-const inherits = (request: RestRequest): boolean =>
-  request.flag('defaultToGlobal') || request.param('subject') === ''
+const inherits = (request: RestRequest): boolean => request.flag('defaultToGlobal') || request.param('subject') === ''
 
 /** By method and path. Associations have no route: on a 404, serializers derive the subject from the topic's name. */
 export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   'GET /': async () => ({}),
   'GET /v1/metadata/id': async ({ clusterId }) => ({
-    scope: {
-      path: [],
-      clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' },
-    },
+    scope: { path: [], clusters: { 'kafka-cluster': clusterId, 'schema-registry-cluster': 'schema-registry' } },
     id: '',
   }),
   'GET /v1/metadata/version': async () => ({ version: VERSION, commitId: 'unknown' }),
-  'POST /v1/import/check': ({ body }, run) =>
-    run({ kind: 'checkImport', ...parseImportPlanBody(body) }),
+  'POST /v1/import/check': ({ body }, run) => run({ kind: 'checkImport', ...parseImportPlanBody(body) }),
   'PUT /v1/import/reserved-ids': async ({ body }, run) => {
     const reservation = parseReservationBody(body)
     await run({ kind: 'reserveIds', ...reservation })
@@ -182,22 +161,14 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
 
   'GET /schemas/types': async () => SCHEMA_TYPES.toSorted(),
   'GET /schemas': (request, run) =>
-    list(
-      request,
-      request.subjectPrefix(''),
-      (page) => run({ kind: 'schemas', ...page }),
-      versionJson,
-    ),
+    list(request, request.subjectPrefix(''), (page) => run({ kind: 'schemas', ...page }), versionJson),
   'GET /schemas/ids/{id}': async (request, run) => {
     const found = await getById(request, run)
     return { ...contentJson(found), maxId: found.maxId }
   },
-  'GET /schemas/ids/{id}/schema': async (request, run) =>
-    new RawBody((await getById(request, run)).schema),
-  'GET /schemas/ids/{id}/subjects': (request, run) =>
-    run({ kind: 'subjectsOfId', ...idUsage(request) }),
-  'GET /schemas/ids/{id}/versions': (request, run) =>
-    run({ kind: 'versionsOfId', ...idUsage(request) }),
+  'GET /schemas/ids/{id}/schema': async (request, run) => new RawBody((await getById(request, run)).schema),
+  'GET /schemas/ids/{id}/subjects': (request, run) => run({ kind: 'subjectsOfId', ...idUsage(request) }),
+  'GET /schemas/ids/{id}/versions': (request, run) => run({ kind: 'versionsOfId', ...idUsage(request) }),
   'GET /schemas/guids/{guid}': async ({ guid, format }, run) =>
     contentJson(await run({ kind: 'byGuid', guid, format })),
   'GET /schemas/guids/{guid}/ids': async ({ guid, slice: { offset, limit } }, run) =>
@@ -208,9 +179,7 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
     return list(request, prefix, (page) => run({ kind: 'subjects', ...page }), String)
   },
   'POST /subjects/{subject}': async (request, run) =>
-    versionJson(
-      await run({ kind: 'lookUp', ...queryArguments(request), deleted: request.flag('deleted') }),
-    ),
+    versionJson(await run({ kind: 'lookUp', ...queryArguments(request), deleted: request.flag('deleted') })),
   'DELETE /subjects/{subject}': (request, run) =>
     run({ kind: 'deleteSubject', subject: request.subject, permanent: request.flag('permanent') }),
   'GET /subjects/{subject}/metadata': async (request, run) => {
@@ -227,12 +196,9 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
     run({ kind: 'versions', subject, deleted, ...slice }),
   'POST /subjects/{subject}/versions': async (request, run) => {
     const force = request.flag('force')
-    return versionJson(
-      (await run({ kind: 'register', ...request.schemaArguments, force })).registered,
-    )
+    return versionJson((await run({ kind: 'register', ...request.schemaArguments, force })).registered)
   },
-  'GET /subjects/{subject}/versions/{version}': async (request, run) =>
-    versionJson(await getVersion(request, run)),
+  'GET /subjects/{subject}/versions/{version}': async (request, run) => versionJson(await getVersion(request, run)),
   'DELETE /subjects/{subject}/versions/{version}': (request, run) => {
     const { subject, version } = request
     return run({ kind: 'deleteVersion', subject, version, permanent: request.flag('permanent') })
@@ -245,13 +211,10 @@ export const REGISTRY_ROUTES: Readonly<Record<string, RegistryRoute>> = {
   },
 
   'POST /compatibility/subjects/{subject}/versions': (request, run) => check(request, run),
-  'POST /compatibility/subjects/{subject}/versions/{version}': (request, run) =>
-    check(request, run, request.version),
+  'POST /compatibility/subjects/{subject}/versions/{version}': (request, run) => check(request, run, request.version),
 
   ...SETTINGS,
-  ...Object.fromEntries(
-    Object.entries(SETTINGS).map(([key, route]) => [`${key}/{subject}`, route]),
-  ),
+  ...Object.fromEntries(Object.entries(SETTINGS).map(([key, route]) => [`${key}/{subject}`, route])),
 
   'GET /contexts': ({ query, slice }, run) => {
     const prefix = parseContext(query.get('contextPrefix') ?? '')

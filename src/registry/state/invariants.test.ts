@@ -7,24 +7,11 @@ import { RegistryTable } from './table.ts'
 
 function put(subject: string, id: number, more: Partial<SubjectVersion> = {}): RegistryRecord {
   const content = { schemaType: 'JSON', schema: `{"title":"${id}"}`, references: [] } as const
-  const value = {
-    subject,
-    version: 1,
-    id,
-    guid: `g${id}`,
-    ts: 0,
-    deleted: false,
-    ...content,
-    ...more,
-  }
+  const value = { subject, version: 1, id, guid: `g${id}`, ts: 0, deleted: false, ...content, ...more }
   return { keytype: 'SCHEMA', key: { subject, version: 1 }, value }
 }
 
-const remove = (subject: string): RegistryRecord => ({
-  keytype: 'SCHEMA',
-  key: { subject, version: 1 },
-  value: null,
-})
+const remove = (subject: string): RegistryRecord => ({ keytype: 'SCHEMA', key: { subject, version: 1 }, value: null })
 const retire = (id: number): RegistryRecord => ({
   keytype: 'RETIRED_ID',
   key: { context: '.', id },

@@ -9,8 +9,7 @@ import { nextSchemaId } from './ids.ts'
 import type { IdFloors, RegistryRecord } from './records.ts'
 import { referencedSubject, type RegistryTable } from './table.ts'
 
-const nameOf = ({ subject, version, id }: SubjectVersion): string =>
-  `${subject} version ${version} (id ${id})`
+const nameOf = ({ subject, version, id }: SubjectVersion): string => `${subject} version ${version} (id ${id})`
 
 /** `table` reflects the whole log before the batch. */
 export function assertRegistryBatch(table: RegistryTable, batch: readonly RegistryRecord[]): void {
@@ -35,10 +34,7 @@ export function assertRegistryBatch(table: RegistryTable, batch: readonly Regist
         removed.add(old)
         continue
       }
-      assert(
-        value.subject === key.subject && value.version === key.version,
-        'a key names its value',
-      )
+      assert(value.subject === key.subject && value.version === key.version, 'a key names its value')
       if (old === undefined) assertNewVersion(table, value)
       else {
         const isSame = old.id === value.id && isSameContent(old, value)
@@ -56,8 +52,7 @@ export function assertRegistryBatch(table: RegistryTable, batch: readonly Regist
     assert(isUnused, () => `${nameOf(one)} would be removed while a schema references it`)
     const context = contextOfSubject(one.subject)
     const isRemembered =
-      retired.has(`${one.id} ${context}`) ||
-      table.withId(context, one.id).some((other) => !removed.has(other))
+      retired.has(`${one.id} ${context}`) || table.withId(context, one.id).some((other) => !removed.has(other))
     assert(isRemembered, () => `the id of ${nameOf(one)} would be forgotten`)
   }
 }

@@ -22,10 +22,7 @@ interface Keyed<Key, Value> {
 interface RecordsByType {
   SCHEMA: Keyed<{ readonly subject: string; readonly version: number }, SubjectVersion>
   /** Soft-deletes the subject's versions up to `version`. */
-  DELETE_SUBJECT: Keyed<
-    { readonly subject: string },
-    { readonly subject: string; readonly version: number }
-  >
+  DELETE_SUBJECT: Keyed<{ readonly subject: string }, { readonly subject: string; readonly version: number }>
   /** The subject is a scope. */
   CONFIG: Keyed<{ readonly subject: string }, RegistryConfig>
   MODE: Keyed<{ readonly subject: string }, { readonly mode: RegistryMode }>
@@ -43,10 +40,7 @@ type Shape = Readonly<Record<string, 'string' | 'number' | 'object'>>
 
 /** The required fields of each key type. Those of the key are in the order in which they are written. */
 const SHAPES: Readonly<Record<keyof RecordsByType, { key: Shape; value: Shape }>> = {
-  SCHEMA: {
-    key: { subject: 'string', version: 'number' },
-    value: { id: 'number', guid: 'string', schema: 'string' },
-  },
+  SCHEMA: { key: { subject: 'string', version: 'number' }, value: { id: 'number', guid: 'string', schema: 'string' } },
   DELETE_SUBJECT: { key: { subject: 'string' }, value: { version: 'number' } },
   CONFIG: { key: { subject: 'string' }, value: {} },
   MODE: { key: { subject: 'string' }, value: { mode: 'string' } },
@@ -85,16 +79,12 @@ function stored(value: SubjectVersion): Fields {
 const jsonBytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value))
 
 /** Undefined: an unknown key type. Throws ProtocolError. */
-export function decodeRegistryRecord(
-  record: Pick<LogRecord, 'key' | 'value'>,
-): RegistryRecord | undefined {
+export function decodeRegistryRecord(record: Pick<LogRecord, 'key' | 'value'>): RegistryRecord | undefined {
   const parsed = parseObject(record.key ?? new Uint8Array(0))
   if (!Object.hasOwn(SHAPES, String(parsed['keytype']))) return undefined
   const keytype = parsed['keytype'] as keyof RecordsByType
   const shapes = SHAPES[keytype]
-  const key = Object.fromEntries(
-    Object.keys(shapes.key).map((name) => [name, parsed[name] ?? GLOBAL_SCOPE]),
-  )
+  const key = Object.fromEntries(Object.keys(shapes.key).map((name) => [name, parsed[name] ?? GLOBAL_SCOPE]))
   checkShape(key, shapes.key)
   if (record.value === null) return { keytype, key, value: null } as RegistryRecord
   const value = parseObject(record.value)

@@ -44,8 +44,7 @@ export function recordNamesOf({ schemaType, schema }: SchemaContent): readonly s
 
 /** Stored Protobuf text is valid and has no comments. */
 function messageNamesOf(text: string): string[] {
-  const tokens =
-    /"(?:[^"\\]|\\.)*"|^package ([\w.]+);|\b(?:message (\w+)|group (\w+) = \d+) \{|[{}]/gm
+  const tokens = /"(?:[^"\\]|\\.)*"|^package ([\w.]+);|\b(?:message (\w+)|group (\w+) = \d+) \{|[{}]/gm
   const names: string[] = []
   const scopes = ['']
   for (const [token, packageName, written, group] of text.matchAll(tokens)) {

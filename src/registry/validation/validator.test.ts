@@ -17,8 +17,7 @@ test('a batch is not refused by an answer that is older than the batch', async (
   const validator = new SchemaIdValidator({ run }, options as RegistryOptions, refused)
   const config = {
     'confluent.value.schema.validation': true,
-    'confluent.value.subject.name.strategy':
-      'io.confluent.kafka.serializers.subject.TopicNameStrategy',
+    'confluent.value.subject.name.strategy': 'io.confluent.kafka.serializers.subject.TopicNameStrategy',
     'confluent.schema.validation.context.name': 'default',
     'max.message.bytes': 1000,
   } as TopicConfigs

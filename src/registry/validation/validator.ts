@@ -33,21 +33,10 @@ const CACHED_MAX = 20_000
 const QUESTIONS_IN_FLIGHT_MAX = 2000
 const IDS_PER_BATCH_MAX = 1000
 const RECORDS_AND_HEADERS_MAX = 1_000_000
-const ID_HEADERS = {
-  key: Buffer.from(SCHEMA_ID_HEADERS.key),
-  value: Buffer.from(SCHEMA_ID_HEADERS.value),
-}
+const ID_HEADERS = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
 const FIELDS = [
-  {
-    field: 'key',
-    isOn: 'confluent.key.schema.validation',
-    naming: 'confluent.key.subject.name.strategy',
-  },
-  {
-    field: 'value',
-    isOn: 'confluent.value.schema.validation',
-    naming: 'confluent.value.subject.name.strategy',
-  },
+  { field: 'key', isOn: 'confluent.key.schema.validation', naming: 'confluent.key.subject.name.strategy' },
+  { field: 'value', isOn: 'confluent.value.schema.validation', naming: 'confluent.value.subject.name.strategy' },
 ] as const
 
 interface Use {
@@ -155,9 +144,7 @@ export class SchemaIdValidator {
     this.#refused.add()
     // Java's producer expects at most one error for each record.
     const byIndex = new Map(errors.map((error) => [error.index, error]))
-    const recordErrors = [...byIndex.values()]
-      .toSorted((a, b) => a.index - b.index)
-      .slice(0, RECORD_ERRORS_MAX)
+    const recordErrors = [...byIndex.values()].toSorted((a, b) => a.index - b.index).slice(0, RECORD_ERRORS_MAX)
     const message = `schema id validation failed: ${problem ?? recordErrors[0]?.message}`
     return { error: ErrorCode.INVALID_RECORD, message, recordErrors }
   }

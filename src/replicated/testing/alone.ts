@@ -11,17 +11,10 @@ import { VirtualTime } from './virtual-time.ts'
 
 export function aloneOver(
   store: Store,
-  options: {
-    readonly nodeId?: number
-    readonly fatal?: Host['fatal']
-    readonly time?: VirtualTime
-  } = {},
+  options: { readonly nodeId?: number; readonly fatal?: Host['fatal']; readonly time?: VirtualTime } = {},
 ): RaftLogHost {
   const time = options.time ?? new VirtualTime()
-  const host: Host = {
-    ...time.host,
-    ...(options.fatal === undefined ? {} : { fatal: options.fatal }),
-  }
+  const host: Host = { ...time.host, ...(options.fatal === undefined ? {} : { fatal: options.fatal }) }
   const node = MultiRaft.alone({
     env: { clock: time.clock, timers: time.timers, random: NOT_RANDOM, host },
     nodeId: asNodeId(options.nodeId ?? 1),
@@ -36,8 +29,4 @@ export function aloneIn(store: Store, nodeId = 1): readonly Voter[] {
   return [{ nodeId: asNodeId(nodeId), directoryId: store.directoryId }]
 }
 
-const NOT_RANDOM: Env['random'] = {
-  float: () => 0,
-  below: () => 0,
-  bytes: (count) => new Uint8Array(count),
-}
+const NOT_RANDOM: Env['random'] = { float: () => 0, below: () => 0, bytes: (count) => new Uint8Array(count) }

@@ -15,10 +15,7 @@ import {
 /** One batch of `count` records, relative to offset 0. It has no valid CRC. */
 export function opaqueBatch(
   count: number,
-  {
-    payload = 8,
-    timestampMs = 0,
-  }: { readonly payload?: number; readonly timestampMs?: number } = {},
+  { payload = 8, timestampMs = 0 }: { readonly payload?: number; readonly timestampMs?: number } = {},
 ): Uint8Array {
   const bytes = new Uint8Array(BATCH_HEADER_BYTES + payload)
   putInt32(bytes, BATCH_LENGTH_AT, bytes.length - BATCH_LENGTH_OVERHEAD)

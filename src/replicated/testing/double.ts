@@ -222,10 +222,7 @@ export class ReplicatedLogDouble implements ReplicatedLog {
     return this.#log.segments()
   }
 
-  append(
-    batches: Uint8Array,
-    { expectedEpoch }: { readonly expectedEpoch?: LeaderEpoch } = {},
-  ): AppendResult {
+  append(batches: Uint8Array, { expectedEpoch }: { readonly expectedEpoch?: LeaderEpoch } = {}): AppendResult {
     if (this.refuseWith !== undefined) return { kind: 'rejected', reason: this.refuseWith }
     if (this.#role.kind !== 'leader' || this.handsOver) {
       return { kind: 'rejected', reason: 'not-leader' }

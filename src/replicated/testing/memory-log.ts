@@ -155,17 +155,14 @@ export class MemoryLog {
   }
 
   seekTimestamp(timestampMs: number, below: Offset): Offset | undefined {
-    return this.#batches.find(
-      ({ summary }) => summary.baseOffset < below && summary.maxTimestampMs >= timestampMs,
-    )?.summary.baseOffset
+    return this.#batches.find(({ summary }) => summary.baseOffset < below && summary.maxTimestampMs >= timestampMs)
+      ?.summary.baseOffset
   }
 
   segments(): SegmentInfo[] {
     const begin = asOffset(this.localStart)
     const starts = [begin, ...this.#begun.filter((start) => start > begin)]
-    return starts.map((baseOffset, i) =>
-      this.#segment(baseOffset, starts[i + 1] ?? this.end.offset),
-    )
+    return starts.map((baseOffset, i) => this.#segment(baseOffset, starts[i + 1] ?? this.end.offset))
   }
 
   #segment(baseOffset: Offset, endOffset: Offset): SegmentInfo {

@@ -106,8 +106,7 @@ test('harm makes a range unreadable until it is repaired', async () => {
   log.onDamage((found) => heard.push(found))
   log.harm(damage)
   assert.deepEqual([heard, log.damage, log.end], [[damage], damage, position(1, 6)])
-  const read = (from: number) =>
-    log.read({ from: asOffset(from), below: asOffset(6), maxBytes: 1e6 })
+  const read = (from: number) => log.read({ from: asOffset(from), below: asOffset(6), maxBytes: 1e6 })
   assert.equal(read(0).next, 2)
   assert.throws(() => read(3), StoreError)
   assert.equal(read(5).next, 6)

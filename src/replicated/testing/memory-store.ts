@@ -2,13 +2,7 @@
 // what was not durable and gives the logs to the next one.
 
 import { assert } from '../../base/assert.ts'
-import {
-  asOffset,
-  type LeaderEpoch,
-  type LocalStart,
-  type LogId,
-  type Offset,
-} from '../../base/brand.ts'
+import { asOffset, type LeaderEpoch, type LocalStart, type LogId, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
 import { Level } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
@@ -35,11 +29,7 @@ import { MemoryLog } from './memory-log.ts'
 export class MemoryStore implements Store {
   readonly directoryId = 'memory'
   readonly presentId = 'memory'
-  readonly replacedDirectories = {
-    all: [],
-    current: (voter: string) => voter,
-    accept: () => Promise.resolve(),
-  }
+  readonly replacedDirectories = { all: [], current: (voter: string) => voter, accept: () => Promise.resolve() }
 
   takePlace(): Promise<void> {
     return Promise.reject(new Error('a store in memory takes no place'))
@@ -128,13 +118,7 @@ export class MemoryStore implements Store {
   }
 
   stats(): ReturnType<Store['stats']> {
-    return {
-      journalBytes: 0,
-      tailCacheBytes: 0,
-      openFiles: 0,
-      syncs: this.#syncs,
-      freeBytes: Number.MAX_SAFE_INTEGER,
-    }
+    return { journalBytes: 0, tailCacheBytes: 0, openFiles: 0, syncs: this.#syncs, freeBytes: Number.MAX_SAFE_INTEGER }
   }
 
   async close(): Promise<void> {
@@ -321,8 +305,7 @@ export class MemoryStoredLog implements StoredLog {
     const voted = this.durableHardState !== this.hardState
     this.durableHardState = this.hardState
     this.#durableLog = undefined
-    if (!voted && this.durable.epoch === this.end.epoch && this.durable.offset === this.end.offset)
-      return
+    if (!voted && this.durable.epoch === this.end.epoch && this.durable.offset === this.end.offset) return
     this.durable = this.end
     for (const listener of this.#listeners) listener(this.durable)
   }

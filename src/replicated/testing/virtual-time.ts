@@ -21,10 +21,7 @@ export class VirtualTime {
     this.#microtasks = microtasks
   }
 
-  readonly clock: Clock = {
-    nowMs: () => this.#nowMs,
-    monotonicMs: () => this.#nowMs,
-  }
+  readonly clock: Clock = { nowMs: () => this.#nowMs, monotonicMs: () => this.#nowMs }
 
   readonly timers: Timers = {
     after: (delayMs, callback) => this.#schedule(delayMs, callback),

@@ -6,23 +6,14 @@ import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { AppendAck } from '../../raft/messages.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
-import {
-  ackBytes,
-  appendBytes,
-  isSteadyAppend,
-  putAck,
-  putAppend,
-  readEntry,
-} from './entry-codec.ts'
+import { ackBytes, appendBytes, isSteadyAppend, putAck, putAppend, readEntry } from './entry-codec.ts'
 import { GroupIndex } from './group-index.ts'
 
 const fromHex = (text: string) => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'))
 const keyOf = (id: string) => new TextEncoder().encode(id)
 
 // Fixtures of feature level 13. They never change.
-const ACK = fromHex(
-  '02 03 742d30 00000007 fffffffe 0000000000000005 0000010000000000 0000010000000009',
-)
+const ACK = fromHex('02 03 742d30 00000007 fffffffe 0000000000000005 0000010000000000 0000010000000009')
 const APPEND_HEAD = fromHex(
   '01 03 742d30 00000007 fffffffe 0000000000000005 0000010000000000 0000000000000008 00000051',
 )
@@ -35,13 +26,7 @@ const APPEND = Uint8Array.of(...APPEND_HEAD, ...BATCH)
 
 test('an acknowledgement is written and read as its fixture', () => {
   const positions = { durable: at(7, FAR), accepted: at(7, FAR + 9) }
-  const ack: AppendAck = {
-    kind: 'ack',
-    ...COMMON,
-    ...positions,
-    suspect: false,
-    begunBelow: asOffset(0),
-  }
+  const ack: AppendAck = { kind: 'ack', ...COMMON, ...positions, suspect: false, begunBelow: asOffset(0) }
   const bytes = new Uint8Array(ackBytes(KEY))
   putAck({ bytes, at: 0 }, KEY, ack)
   assert.deepEqual(bytes, ACK)
@@ -51,11 +36,7 @@ test('an acknowledgement is written and read as its fixture', () => {
 test('an append is written and read as its fixture', () => {
   const fields = { ...COMMON, commit: at(7, 8) }
   const bytes = new Uint8Array(appendBytes(KEY, BATCH.length))
-  putAppend({ bytes, at: 0 }, KEY, fields, {
-    from: asOffset(FAR),
-    chunks: [BATCH],
-    bytes: BATCH.length,
-  })
+  putAppend({ bytes, at: 0 }, KEY, fields, { from: asOffset(FAR), chunks: [BATCH], bytes: BATCH.length })
   assert.deepEqual(bytes, APPEND)
   const frame = Uint8Array.of(...ACK, ...APPEND, ...ACK)
   const entry = readEntry(frame, readEntry(frame, 0).end)

@@ -37,8 +37,7 @@ export const isSteadyAck = ({ term, durable, suspect, begunBelow }: AppendAck): 
 /** `key`: the group id in UTF-8. */
 export const ackBytes = (key: Uint8Array): number => KEY_AT + key.length + FIELDS_BYTES
 
-export const appendBytes = (key: Uint8Array, batchBytes: number): number =>
-  ackBytes(key) + LENGTH_BYTES + batchBytes
+export const appendBytes = (key: Uint8Array, batchBytes: number): number => ackBytes(key) + LENGTH_BYTES + batchBytes
 
 export function putAck(space: EntrySpace, key: Uint8Array, ack: AppendAck): void {
   const at = putHead(space, ACK, key, ack)
@@ -53,12 +52,7 @@ export interface BatchRun {
   readonly bytes: number
 }
 
-export function putAppend(
-  space: EntrySpace,
-  key: Uint8Array,
-  fields: AppendFields,
-  run: BatchRun,
-): void {
+export function putAppend(space: EntrySpace, key: Uint8Array, fields: AppendFields, run: BatchRun): void {
   const { bytes } = space
   let at = putHead(space, APPEND, key, fields)
   putInt64(bytes, at + FIRST_AT, run.from)

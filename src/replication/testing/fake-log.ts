@@ -91,10 +91,7 @@ export class FakeLog implements StoredLog {
   #onDurable: (durable: Position) => void = () => {}
   #onDamage: (damage: Damage) => void = () => {}
 
-  constructor(
-    { end = 6, logStart = 0, suspect = false, damage }: FakeLogOptions,
-    tell: (what: string) => void,
-  ) {
+  constructor({ end = 6, logStart = 0, suspect = false, damage }: FakeLogOptions, tell: (what: string) => void) {
     this.#tell = tell
     this.epochs = new EpochTable([{ epoch: asLeaderEpoch(1), start: asOffset(0) }])
     this.end = at(1, 0)
@@ -151,9 +148,7 @@ export class FakeLog implements StoredLog {
 
   /** The epoch of each offset. */
   get contents(): string {
-    return this.#batches
-      .map(({ bytes, summary }) => `${summary.baseOffset}:${leaderEpochAt(bytes, 0)}`)
-      .join(' ')
+    return this.#batches.map(({ bytes, summary }) => `${summary.baseOffset}:${leaderEpochAt(bytes, 0)}`).join(' ')
   }
 
   configure(): void {}
@@ -217,8 +212,7 @@ export class FakeLog implements StoredLog {
   read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
     if (request.from < this.logStart)
       throw new StoreError('offset-out-of-range', `${request.from} is below the log start`)
-    if (request.from < this.localStart)
-      throw new StoreError('not-local', `${request.from} is below the local start`)
+    if (request.from < this.localStart) throw new StoreError('not-local', `${request.from} is below the local start`)
     if (request.from >= this.memoryStart) return this.#find(request)
     return new Promise((resolve, reject) => this.reads.push({ request, resolve, reject }))
   }

@@ -90,10 +90,7 @@ export class LoneGroup {
       node: this.#node(tell),
       stored: this.log,
       descriptor: {
-        voters: Array.from({ length: voters }, (_, i) => ({
-          nodeId: asNodeId(i + 1),
-          directoryId: `d${i + 1}`,
-        })),
+        voters: Array.from({ length: voters }, (_, i) => ({ nodeId: asNodeId(i + 1), directoryId: `d${i + 1}` })),
       },
       commitMayWait: options.commitMayWait ?? false,
       listenerOf: (group) => this.#listener(group, tell),
@@ -148,10 +145,7 @@ export class LoneGroup {
   receive(from: number, message: Message, batches: readonly Uint8Array[] = []): void {
     const writer = new Writer(160)
     encodeGroupMessage(writer, this.group.id, message, batches)
-    this.group.receive(
-      asNodeId(from),
-      decodeGroupMessage(new Reader(Buffer.concat(writer.finish()))),
-    )
+    this.group.receive(asNodeId(from), decodeGroupMessage(new Reader(Buffer.concat(writer.finish()))))
   }
 
   /** An append of the leader 2 in epoch 2, which starts at 6. */
@@ -162,20 +156,8 @@ export class LoneGroup {
   ack(from: number, changes: Partial<AppendAck> = {}): void {
     const position = changes.durable ?? this.raft.end
     const round = this.raft.appendFields.round
-    const ack = {
-      kind: 'ack',
-      term: this.raft.term,
-      durable: position,
-      accepted: position,
-    } as const
-    this.receive(from, {
-      ...ack,
-      logStart: asOffset(0),
-      round,
-      suspect: false,
-      begunBelow: asOffset(0),
-      ...changes,
-    })
+    const ack = { kind: 'ack', term: this.raft.term, durable: position, accepted: position } as const
+    this.receive(from, { ...ack, logStart: asOffset(0), round, suspect: false, begunBelow: asOffset(0), ...changes })
   }
 
   /** Stands for epoch 2, its vote is not durable yet. */

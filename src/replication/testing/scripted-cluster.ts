@@ -45,33 +45,22 @@ export class ScriptedCluster {
     const env = this.host.boot()
     this.env = env
     const { simulation } = this
-    this.store = await simulation.settle(
-      openStore(env, { directory: '/data', journalFirstFileBytes: 1 << 18 }),
-    )
+    this.store = await simulation.settle(openStore(env, { directory: '/data', journalFirstFileBytes: 1 << 18 }))
     const common = { env, nodeId: one, store: this.store, timing: DEFAULT_TIMING }
     if (this.peers.length === 0) {
       this.node = MultiRaft.alone(common)
       return
     }
-    const peers = this.peers.map(({ nodeId, host }) => ({
-      nodeId: asNodeId(nodeId),
-      host: host.name,
-      port: RAFT_PORT,
-    }))
+    const peers = this.peers.map(({ nodeId, host }) => ({ nodeId: asNodeId(nodeId), host: host.name, port: RAFT_PORT }))
     const listen = { host: this.host.name, port: RAFT_PORT }
-    this.node = await simulation.settle(
-      MultiRaft.open({ ...common, cluster: { listen, peers, secret: SECRET } }),
-    )
+    this.node = await simulation.settle(MultiRaft.open({ ...common, cluster: { listen, peers, secret: SECRET } }))
   }
 
   peer(id: number): ScriptedPeer {
     return this.peers[id - 2]!
   }
 
-  opening(
-    id: LogId = GROUP,
-    voters = [1, ...this.peers.map(({ nodeId }) => nodeId)],
-  ): Promise<RaftGroup> {
+  opening(id: LogId = GROUP, voters = [1, ...this.peers.map(({ nodeId }) => nodeId)]): Promise<RaftGroup> {
     const directories = voters.map((nodeId) => ({
       nodeId: asNodeId(nodeId),
       directoryId: nodeId === 1 ? this.store.directoryId : `d${nodeId}`,

@@ -2,13 +2,7 @@
 // left to itself it votes for whoever asks, and holds what it is sent.
 
 import { assert } from '../../base/assert.ts'
-import {
-  asLeaderEpoch,
-  asNodeId,
-  asOffset,
-  type LeaderEpoch,
-  type LogId,
-} from '../../base/brand.ts'
+import { asLeaderEpoch, asNodeId, asOffset, type LeaderEpoch, type LogId } from '../../base/brand.ts'
 import type { SimHost } from '../../env/sim/sim-host.ts'
 import type { Simulation } from '../../env/sim/simulation.ts'
 import { Reader } from '../../protocol/reader.ts'
@@ -76,11 +70,7 @@ export class ScriptedPeer {
         env,
         self: { ...self, directoryId },
         listen: { host: this.host.name, port: RAFT_PORT },
-        peers: this.#ids.map((id) => ({
-          nodeId: asNodeId(id),
-          host: hostName(id),
-          port: RAFT_PORT,
-        })),
+        peers: this.#ids.map((id) => ({ nodeId: asNodeId(id), host: hostName(id), port: RAFT_PORT })),
         secret: SECRET,
         frameBytesMax: 1 << 24,
         handlers: {
@@ -129,12 +119,7 @@ export class ScriptedPeer {
     const { term } = message
     switch (message.kind) {
       case 'pre-vote':
-        this.say(group, {
-          kind: 'pre-vote-reply',
-          term: asLeaderEpoch(term - 1),
-          forTerm: term,
-          granted: true,
-        })
+        this.say(group, { kind: 'pre-vote-reply', term: asLeaderEpoch(term - 1), forTerm: term, granted: true })
         break
       case 'vote': {
         const { candidacy } = message

@@ -82,19 +82,13 @@ export class SimMember {
   }
 
   async open(directories: ReadonlyMap<number, string>): Promise<void> {
-    const voters = this.#ids.map((id) => ({
-      nodeId: asNodeId(id),
-      directoryId: directories.get(id) ?? '',
-    }))
+    const voters = this.#ids.map((id) => ({ nodeId: asNodeId(id), directoryId: directories.get(id) ?? '' }))
     assert(this.node !== undefined && this.store !== undefined, 'the node runs')
     this.group = await this.#simulation.settle(
-      this.node.open(
-        { id: GROUP, directory: 'group-0', config: CONFIG, descriptor: { voters } },
-        () => ({
-          ...SILENT_LISTENER,
-          onCommitted: (commit) => this.commits.push(commit),
-        }),
-      ),
+      this.node.open({ id: GROUP, directory: 'group-0', config: CONFIG, descriptor: { voters } }, () => ({
+        ...SILENT_LISTENER,
+        onCommitted: (commit) => this.commits.push(commit),
+      })),
     )
   }
 
@@ -166,9 +160,7 @@ export class SimGroup {
       await member.start(undefined)
       if (level !== undefined) await this.#simulation.settle(member.store!.raiseLevel(level))
     }
-    this.#directories = new Map(
-      this.members.map(({ nodeId, store }) => [nodeId, store?.directoryId ?? '']),
-    )
+    this.#directories = new Map(this.members.map(({ nodeId, store }) => [nodeId, store?.directoryId ?? '']))
     for (const member of this.members) await member.open(this.#directories)
   }
 
@@ -183,9 +175,7 @@ export class SimGroup {
 
   async leader(): Promise<SimMember> {
     await this.until('a leader', () => this.members.some(({ leads }) => leads))
-    return this.members
-      .filter(({ leads }) => leads)
-      .reduce((a, b) => (a.raft.term > b.raft.term ? a : b))
+    return this.members.filter(({ leads }) => leads).reduce((a, b) => (a.raft.term > b.raft.term ? a : b))
   }
 
   /** Appends and waits for the commit, on whoever leads. */

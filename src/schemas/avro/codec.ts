@@ -20,9 +20,7 @@ export function avroCodec(source: SchemaSource): RecordCodec {
   const isRaw = root.kind === 'bytes'
   return {
     decode(payload) {
-      const bytes = isRaw
-        ? new BinaryWriter().sint32(payload.length).raw(payload).finish()
-        : payload
+      const bytes = isRaw ? new BinaryWriter().sint32(payload.length).raw(payload).finish() : payload
       return { json: decodeAvro(root, bytes, bare) }
     },
     encode(value) {

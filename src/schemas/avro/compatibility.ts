@@ -114,8 +114,7 @@ class Resolution {
       const path = `.${field.name}`
       if (match === undefined) {
         if (field.default !== undefined) return []
-        const description =
-          "the reader's field has no default, and the writer does not have the field"
+        const description = "the reader's field has no default, and the writer does not have the field"
         return [{ rule: 'READER_FIELD_MISSING_DEFAULT_VALUE', path, description }]
       }
       if (second === undefined) return under(path, this.compare(field.type, match.type))
@@ -128,10 +127,7 @@ class Resolution {
 
 /** Namespaces may differ, but an alias must be the writer's full name. */
 function namesMatch(reader: AvroNamed, writer: AvroNamed): boolean {
-  return (
-    reader.name === writer.name ||
-    reader.aliases.some((alias) => alias.fullName === writer.fullName)
-  )
+  return reader.name === writer.name || reader.aliases.some((alias) => alias.fullName === writer.fullName)
 }
 
 function describe(type: AvroType): string {

@@ -72,8 +72,7 @@ class AvroDecoder {
       case 'int':
       case 'long': {
         const value = this.#long()
-        if (type.kind === 'int' && BigInt.asIntN(32, value) !== value)
-          this.#fail('the int is out of range')
+        if (type.kind === 'int' && BigInt.asIntN(32, value) !== value) this.#fail('the int is out of range')
         const text = integerLogicalType(type)?.print(value)
         return text === undefined ? String(value) : `"${text}"`
       }
@@ -89,9 +88,7 @@ class AvroDecoder {
         return JSON.stringify(bytesLogicalType(type)?.print(raw) ?? raw.toString('latin1'))
       }
       case 'enum':
-        return JSON.stringify(
-          type.symbols[Number(this.#long())] ?? this.#fail('invalid enum index'),
-        )
+        return JSON.stringify(type.symbols[Number(this.#long())] ?? this.#fail('invalid enum index'))
       default:
         return 'null'
     }
@@ -147,9 +144,7 @@ class AvroDecoder {
   #emit(text: string): void {
     this.#characters += text.length
     if (this.#characters > this.#charactersMax) {
-      throw new InvalidRecordError(
-        `the record expands to more than ${this.#charactersMax} characters`,
-      )
+      throw new InvalidRecordError(`the record expands to more than ${this.#charactersMax} characters`)
     }
     this.#parts.push(text)
   }

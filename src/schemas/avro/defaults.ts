@@ -4,11 +4,7 @@ import type { StepBudget } from '../errors.ts'
 import { exactInteger, type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import type { AvroType } from './types.ts'
 
-export function isValidAvroDefault(
-  type: AvroType,
-  value: ExactJson | undefined,
-  budget: StepBudget,
-): boolean {
+export function isValidAvroDefault(type: AvroType, value: ExactJson | undefined, budget: StepBudget): boolean {
   const valid = (inner: AvroType, item: ExactJson | undefined): boolean =>
     budget.descend(() => isValidAvroDefault(inner, item, budget))
   switch (type.kind) {
@@ -31,18 +27,13 @@ export function isValidAvroDefault(
     case 'array':
       return Array.isArray(value) && value.every((item) => valid(type.element, item))
     case 'map':
-      return (
-        value instanceof ExactObject &&
-        [...value.values()].every((item) => valid(type.element, item))
-      )
+      return value instanceof ExactObject && [...value.values()].every((item) => valid(type.element, item))
     case 'union':
       return type.branches.some((branch) => valid(branch, value))
     case 'record':
       return (
         value instanceof ExactObject &&
-        type.fields.every((field) =>
-          valid(field.type, value.has(field.name) ? value.get(field.name) : field.default),
-        )
+        type.fields.every((field) => valid(field.type, value.has(field.name) ? value.get(field.name) : field.default))
       )
   }
 }

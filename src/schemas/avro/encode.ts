@@ -2,23 +2,11 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { quoteExcerpt, StepBudget } from '../errors.ts'
-import {
-  exactInteger,
-  type ExactJson,
-  ExactNumber,
-  ExactObject,
-  printExactJson,
-} from '../exact-json.ts'
+import { exactInteger, type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
 import { jsonKindOf, InvalidRecordError } from '../records/codec.ts'
 import { avroJsonKinds, type BareBranches } from './json-kinds.ts'
 import { bytesLogicalType, integerLogicalType } from './logical-types.ts'
-import {
-  type AvroRecord,
-  type AvroType,
-  avroTypeName,
-  type AvroUnion,
-  isAvroNamed,
-} from './types.ts'
+import { type AvroRecord, type AvroType, avroTypeName, type AvroUnion, isAvroNamed } from './types.ts'
 
 /** Avro encodes numbers as Protobuf does sint64, float and double. */
 type Write = (writer: BinaryWriter) => void
@@ -47,8 +35,7 @@ class AvroEncoder {
   plan(type: AvroType, value: ExactJson, place: Place): Write {
     const write = this.#budget.descend(() => this.#tryPlan(type, value, place))
     if (write !== undefined) return write
-    const found =
-      typeof value === 'string' ? quoteExcerpt(value) : printExactJson(value).slice(0, 100)
+    const found = typeof value === 'string' ? quoteExcerpt(value) : printExactJson(value).slice(0, 100)
     throw new InvalidRecordError(`expected ${expectation(type)}, found ${found}`, place.path)
   }
 
@@ -98,10 +85,7 @@ class AvroEncoder {
     let refusal: InvalidRecordError | undefined
     for (const [branch, inner] of this.#readings(union, value, place.isDefault)) {
       try {
-        return sequence([
-          (writer) => writer.sint32(union.branches.indexOf(branch)),
-          this.plan(branch, inner, place),
-        ])
+        return sequence([(writer) => writer.sint32(union.branches.indexOf(branch)), this.plan(branch, inner, place)])
       } catch (error) {
         if (!(error instanceof InvalidRecordError)) throw error
         // Each refusal costs a stack trace.
@@ -114,23 +98,15 @@ class AvroEncoder {
   }
 
   /** The branches that a value may be meant for, the most likely first. */
-  #readings(
-    union: AvroUnion,
-    value: ExactJson,
-    isDefault: boolean,
-  ): (readonly [AvroType, ExactJson])[] {
+  #readings(union: AvroUnion, value: ExactJson, isDefault: boolean): (readonly [AvroType, ExactJson])[] {
     const unwrapped = union.branches.map((branch) => [branch, value] as const)
     if (isDefault) return unwrapped
     const kind = jsonKindOf(value)
     const bare = this.#bare.of(union, kind)
-    const wrapped = (value instanceof ExactObject && value.size === 1 ? [...value] : []).flatMap(
-      ([key, inner]) =>
-        union.branches
-          .filter((branch) => avroTypeName(branch) === key)
-          .map((branch) => [branch, inner] as const),
+    const wrapped = (value instanceof ExactObject && value.size === 1 ? [...value] : []).flatMap(([key, inner]) =>
+      union.branches.filter((branch) => avroTypeName(branch) === key).map((branch) => [branch, inner] as const),
     )
-    const fits = ([branch]: readonly [AvroType, ExactJson]): number =>
-      Number(avroJsonKinds(branch).includes(kind))
+    const fits = ([branch]: readonly [AvroType, ExactJson]): number => Number(avroJsonKinds(branch).includes(kind))
     const others = unwrapped.filter(([branch]) => branch !== bare).sort((a, b) => fits(b) - fits(a))
     return [...unwrapped.filter(([branch]) => branch === bare), ...wrapped, ...others]
   }
@@ -145,10 +121,7 @@ function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | u
     case 'long': {
       const bits = type.kind === 'int' ? 32 : 64
       // Many programs write 64-bit integers as strings.
-      const number =
-        text === undefined
-          ? value
-          : new ExactNumber(String(integerLogicalType(type)?.parse(text) ?? text))
+      const number = text === undefined ? value : new ExactNumber(String(integerLogicalType(type)?.parse(text) ?? text))
       const integer = exactInteger(number, bits)
       return integer === undefined ? undefined : (writer) => writer.sint64(integer)
     }
@@ -172,12 +145,9 @@ function scalar(type: AvroType, value: ExactJson, isDefault: boolean): Write | u
     case 'bytes':
     case 'fixed': {
       const logical = isDefault ? undefined : bytesLogicalType(type)
-      const latin1 =
-        text === undefined || /[^\0-\xff]/.test(text) ? undefined : Buffer.from(text, 'latin1')
+      const latin1 = text === undefined || /[^\0-\xff]/.test(text) ? undefined : Buffer.from(text, 'latin1')
       const raw =
-        logical === undefined
-          ? latin1
-          : logical.parse(value instanceof ExactNumber ? value.text : (text ?? ''))
+        logical === undefined ? latin1 : logical.parse(value instanceof ExactNumber ? value.text : (text ?? ''))
       if (raw === undefined || type.kind !== 'fixed') return raw && sized(raw)
       return raw.length === type.size ? (writer) => writer.raw(raw) : undefined
     }

@@ -8,10 +8,7 @@ import type { AvroSchema } from './types.ts'
 
 export const avroFormat: SchemaFormat<AvroSchema> = {
   parse: parseAvro,
-  canonical: (schema) => ({
-    text: printAvro(schema),
-    normalized: printAvro(schema, { normalize: true }),
-  }),
+  canonical: (schema) => ({ text: printAvro(schema), normalized: printAvro(schema, { normalize: true }) }),
   differences: ({ reader, writer }) => avroDifferences(reader.root, writer.root),
   render: (schema, format) => {
     if (format === 'comparable') return printAvro(schema, { resolve: true, normalize: true })

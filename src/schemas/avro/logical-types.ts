@@ -34,11 +34,9 @@ export function integerLogicalType(type: AvroType): AvroLogicalType<bigint> | un
   if (name === 'date' && type.kind === 'int') {
     return { expected: 'a date such as 2024-01-31', print: printIsoDate, parse: parseIsoDate }
   }
-  const [, family, unit = ''] =
-    /^(time|timestamp|local-timestamp)-(millis|micros|nanos)$/.exec(name) ?? []
+  const [, family, unit = ''] = /^(time|timestamp|local-timestamp)-(millis|micros|nanos)$/.exec(name) ?? []
   const digits = DIGITS[unit]
-  if (digits === undefined || type.kind !== (name === 'time-millis' ? 'int' : 'long'))
-    return undefined
+  if (digits === undefined || type.kind !== (name === 'time-millis' ? 'int' : 'long')) return undefined
   if (family === 'time') {
     return {
       expected: `a time such as 23:59:00, with up to ${digits} decimal places`,
@@ -63,8 +61,7 @@ export function bytesLogicalType(type: AvroType): AvroLogicalType<Buffer> | unde
   if (name !== 'decimal' || (size ?? 0) > PRECISION_MAX) return undefined
   const precision = exactInteger(type.properties.get('precision'), 32) ?? 0n
   const scale = exactInteger(type.properties.get('scale'), 32) ?? 0n
-  if (precision < 1n || precision > PRECISION_MAX || scale < 0n || scale > precision)
-    return undefined
+  if (precision < 1n || precision > PRECISION_MAX || scale < 0n || scale > precision) return undefined
   return decimal(Number(precision), Number(scale), size)
 }
 
@@ -72,15 +69,12 @@ const UUID: AvroLogicalType<Buffer> = {
   expected: 'a UUID',
   print: (raw) => raw.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'),
   parse: (text) =>
-    /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text)
-      ? Buffer.from(text.replaceAll('-', ''), 'hex')
-      : undefined,
+    /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text) ? Buffer.from(text.replaceAll('-', ''), 'hex') : undefined,
 }
 
 const DURATION: AvroLogicalType<Buffer> = {
   expected: 'a duration such as P1M2DT3.004S',
-  print: (raw) =>
-    `P${raw.readUInt32LE(0)}M${raw.readUInt32LE(4)}DT${(raw.readUInt32LE(8) / 1000).toFixed(3)}S`,
+  print: (raw) => `P${raw.readUInt32LE(0)}M${raw.readUInt32LE(4)}DT${(raw.readUInt32LE(8) / 1000).toFixed(3)}S`,
   parse(text) {
     const match = /^P(?:(\d+)M)?(?:(\d+)D)?(?:T(\d+(?:\.\d{1,3})?)S)?$/.exec(text)
     const parts = [1, 1, 1000].map((factor, i) => Math.round(Number(match?.[i + 1] ?? 0) * factor))
@@ -92,11 +86,7 @@ const DURATION: AvroLogicalType<Buffer> = {
 }
 
 /** The bytes are the unscaled value in big-endian two's complement. */
-function decimal(
-  precision: number,
-  scale: number,
-  size: number | undefined,
-): AvroLogicalType<Buffer> {
+function decimal(precision: number, scale: number, size: number | undefined): AvroLogicalType<Buffer> {
   return {
     expected: `a decimal with up to ${precision - scale} digits before the point and ${scale} after it`,
     print(raw) {

@@ -54,10 +54,7 @@ class AvroParser {
     for (const { field, value, offset } of this.#lenient ? [] : this.#defaults) {
       if (isValidAvroDefault(field.type, value, budget)) continue
       const type = avroTypeName(field.type)
-      this.#fail(
-        `the default of field ${quoteExcerpt(field.name)} does not match its type (${type})`,
-        offset,
-      )
+      this.#fail(`the default of field ${quoteExcerpt(field.name)} does not match its type (${type})`, offset)
     }
     return root
   }
@@ -103,10 +100,7 @@ class AvroParser {
     return (
       this.#names.get(qualify(name, namespace).fullName) ??
       this.#names.get(name) ??
-      this.#fail(
-        `unknown type ${quoteExcerpt(name)}; define it before its use, or add a reference`,
-        offset,
-      )
+      this.#fail(`unknown type ${quoteExcerpt(name)}; define it before its use, or add a reference`, offset)
     )
   }
 
@@ -162,10 +156,7 @@ class AvroParser {
     this.#refuseDuplicates(symbols, 'symbol', () => json.offsetOf('symbols'))
     const fallback = optionalString(json, 'default')
     if (fallback !== undefined && !symbols.includes(fallback)) {
-      this.#fail(
-        `the default ${quoteExcerpt(fallback)} is not a symbol of the enum`,
-        json.offsetOf('default'),
-      )
+      this.#fail(`the default ${quoteExcerpt(fallback)} is not a symbol of the enum`, json.offsetOf('default'))
     }
     return this.#define(json, { kind: 'enum', ...named, symbols, default: fallback })
   }
@@ -193,8 +184,7 @@ class AvroParser {
   #define(json: ExactObject, type: AvroNamed, complete?: () => void): AvroNamed {
     const { fullName } = type
     const offset = json.offsetOf('name')
-    if (this.#definedHere.has(fullName))
-      this.#fail(`${quoteExcerpt(fullName)} is defined twice`, offset)
+    if (this.#definedHere.has(fullName)) this.#fail(`${quoteExcerpt(fullName)} is defined twice`, offset)
     const earlier = this.#names.get(fullName)
     this.#definedHere.add(fullName)
     this.#names.set(fullName, type)

@@ -2,13 +2,7 @@
 // Parsing Canonical Form, which would drop docs, defaults and logical types.
 
 import { StepBudget } from '../errors.ts'
-import {
-  type ExactJson,
-  ExactNumber,
-  ExactObject,
-  printExactJson,
-  sortedByKey,
-} from '../exact-json.ts'
+import { type ExactJson, ExactNumber, ExactObject, printExactJson, sortedByKey } from '../exact-json.ts'
 import {
   type AvroField,
   type AvroName,
@@ -56,8 +50,7 @@ class AvroPrinter {
   }
 
   type(type: AvroType, namespace: string): string {
-    const inner = (child: AvroType): string =>
-      this.#budget.descend(() => this.type(child, namespace))
+    const inner = (child: AvroType): string => this.#budget.descend(() => this.type(child, namespace))
     if (isAvroNamed(type)) return this.#named(type, namespace)
     if (type.kind === 'union') return `[${type.branches.map(inner).join()}]`
     const members: Member[] = [['type', quote(type.kind)]]
@@ -89,9 +82,7 @@ class AvroPrinter {
   #body(type: AvroNamed): Member[] {
     switch (type.kind) {
       case 'record':
-        return [
-          ['fields', `[${type.fields.map((field) => this.#field(field, type.namespace)).join()}]`],
-        ]
+        return [['fields', `[${type.fields.map((field) => this.#field(field, type.namespace)).join()}]`]]
       case 'enum':
         return [
           ['symbols', JSON.stringify(type.symbols)],
@@ -151,9 +142,7 @@ function withJavaDoubles(value: ExactJson): ExactJson {
   if (!Number.isFinite(double)) return value
   const magnitude = Math.abs(double)
   const isPlain = magnitude === 0 || (magnitude >= 1e-3 && magnitude < 1e7)
-  const [digits = '', exponent] = (isPlain ? String(magnitude) : magnitude.toExponential()).split(
-    'e',
-  )
+  const [digits = '', exponent] = (isPlain ? String(magnitude) : magnitude.toExponential()).split('e')
   const sign = value.text.startsWith('-') ? '-' : ''
   const fraction = digits.includes('.') ? '' : '.0'
   return new ExactNumber(sign + digits + fraction + (isPlain ? '' : `E${Number(exponent)}`))

@@ -49,11 +49,7 @@ export function parseIsoTime(text: string, digits: number): bigint | undefined {
   return BigInt(whole + fraction.slice(0, digits).padEnd(digits, '0'))
 }
 
-export function printIsoTimestamp(
-  value: bigint,
-  digits: number,
-  isUtc: boolean,
-): string | undefined {
+export function printIsoTimestamp(value: bigint, digits: number, isUtc: boolean): string | undefined {
   const day = DAY_SECONDS * 10n ** BigInt(digits)
   const time = ((value % day) + day) % day
   const date = printIsoDate((value - time) / day)
@@ -61,20 +57,12 @@ export function printIsoTimestamp(
 }
 
 /** An instant needs a zone, and a local timestamp must not have one. */
-export function parseIsoTimestamp(
-  text: string,
-  digits: number,
-  isUtc: boolean,
-): bigint | undefined {
+export function parseIsoTimestamp(text: string, digits: number, isUtc: boolean): bigint | undefined {
   const [, date = '', time = '', zone] = /^(.{10})[T ]([\d:.]+)(Z|[+-]\d\d:\d\d)?$/.exec(text) ?? []
   const days = parseIsoDate(date)
   const sinceMidnight = parseIsoTime(time, digits)
   const offset = zone === undefined || zone === 'Z' ? 0n : parseIsoTime(zone.slice(1), digits)
   if (days === undefined || sinceMidnight === undefined || offset === undefined) return undefined
   if (isUtc !== (zone !== undefined)) return undefined
-  return (
-    days * DAY_SECONDS * 10n ** BigInt(digits) +
-    sinceMidnight +
-    (zone?.startsWith('-') ? offset : -offset)
-  )
+  return days * DAY_SECONDS * 10n ** BigInt(digits) + sinceMidnight + (zone?.startsWith('-') ? offset : -offset)
 }

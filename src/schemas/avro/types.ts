@@ -2,16 +2,7 @@
 
 import type { ExactJson, ExactObject } from '../exact-json.ts'
 
-export const AVRO_PRIMITIVES = [
-  'null',
-  'boolean',
-  'int',
-  'long',
-  'float',
-  'double',
-  'bytes',
-  'string',
-] as const
+export const AVRO_PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 export type AvroPrimitiveKind = (typeof AVRO_PRIMITIVES)[number]
 
 interface Annotated {

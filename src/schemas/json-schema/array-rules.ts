@@ -3,13 +3,7 @@
 import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
 import type { SchemaDifference } from '../schema.ts'
 import { listAt } from './keywords.ts'
-import {
-  boundDifferences,
-  jsonDifference,
-  type RuleInput,
-  unchangedKeywords,
-  valuesAt,
-} from './rules.ts'
+import { boundDifferences, jsonDifference, type RuleInput, unchangedKeywords, valuesAt } from './rules.ts'
 
 interface Items {
   readonly tupleKeyword: string
@@ -25,12 +19,7 @@ function itemsOf(schema: ExactObject, withUnevaluated: boolean): Items {
   const tupleKeyword = isOldTuple ? 'items' : 'prefixItems'
   const own = isOldTuple ? 'additionalItems' : 'items'
   const restKeyword = schema.has(own) || !withUnevaluated ? own : 'unevaluatedItems'
-  return {
-    tupleKeyword,
-    tuple: listAt(schema, tupleKeyword),
-    restKeyword,
-    rest: schema.get(restKeyword) ?? true,
-  }
+  return { tupleKeyword, tuple: listAt(schema, tupleKeyword), restKeyword, rest: schema.get(restKeyword) ?? true }
 }
 
 export function arrayDifferences(input: RuleInput): SchemaDifference[] {
@@ -64,8 +53,7 @@ export function arrayDifferences(input: RuleInput): SchemaDifference[] {
     read.rest,
     written.map((items) => items.rest),
   )
-  const isUniqueAdded =
-    reader.get('uniqueItems') === true && !valuesAt(writers, 'uniqueItems').includes(true)
+  const isUniqueAdded = reader.get('uniqueItems') === true && !valuesAt(writers, 'uniqueItems').includes(true)
   return [
     ...positions.flat(),
     ...(rest.length > 0 && read.rest === false ? additionalItemsRemoved(restPath) : rest),

@@ -3,13 +3,7 @@
 import type { AnySchema, ValidateFunction } from 'ajv'
 import { InvalidSchemaError } from '../errors.ts'
 import { type ExactJson, ExactObject, printExactJson } from '../exact-json.ts'
-import {
-  type JsonKind,
-  jsonKindOf,
-  parseRecordJson,
-  type RecordCodec,
-  InvalidRecordError,
-} from '../records/codec.ts'
+import { type JsonKind, jsonKindOf, parseRecordJson, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
 import type { SchemaSource } from '../schema.ts'
 import { createAjv, draftOf } from './drafts.ts'
 import { listAt, mapAt, pointerKeys } from './keywords.ts'
@@ -22,32 +16,21 @@ export function jsonSchemaCodec(source: SchemaSource): RecordCodec {
   const objects = alternativesOf(graph, [graph.root])
   let validate: ValidateFunction | undefined
   return {
-    decode: (payload) => ({
-      json: printExactJson(parseRecordJson(Buffer.from(payload).toString())),
-    }),
+    decode: (payload) => ({ json: printExactJson(parseRecordJson(Buffer.from(payload).toString())) }),
     encode(value) {
       validate ??= compile(source, graph.root)
       const text = printExactJson(value)
       if (passes(validate, text)) return Buffer.from(text)
       const error = validate.errors?.at(-1)
-      const extra: unknown =
-        error?.params['additionalProperty'] ?? error?.params['unevaluatedProperty']
-      const path = [
-        ...pointerKeys(error?.instancePath ?? ''),
-        ...(typeof extra === 'string' ? [extra] : []),
-      ]
+      const extra: unknown = error?.params['additionalProperty'] ?? error?.params['unevaluatedProperty']
+      const path = [...pointerKeys(error?.instancePath ?? ''), ...(typeof extra === 'string' ? [extra] : [])]
       throw new InvalidRecordError(error?.message ?? 'does not match the schema', path.join('.'))
     },
     fieldKinds(name) {
       const declared = objects.map((schema) => mapAt(schema, 'properties').get(name) ?? true)
       const kinds = alternativesOf(graph, declared).flatMap((schema) => {
-        const types = [schema.get('type')]
-          .flat()
-          .map((type) => (type === 'integer' ? 'number' : type))
-        return [
-          ...KINDS.filter((kind) => types.includes(kind)),
-          ...listAt(schema, 'enum').map(jsonKindOf),
-        ]
+        const types = [schema.get('type')].flat().map((type) => (type === 'integer' ? 'number' : type))
+        return [...KINDS.filter((kind) => types.includes(kind)), ...listAt(schema, 'enum').map(jsonKindOf)]
       })
       return kinds.length === 0 ? undefined : kinds
     },
@@ -68,23 +51,18 @@ function alternativesOf({ refs }: JsonSchemaGraph, schemas: readonly ExactJson[]
 function compile({ text, references }: SchemaSource, root: ExactJson): ValidateFunction {
   // `$async` would make Ajv's verdict a promise.
   const plain = (json: string): AnySchema =>
-    JSON.parse(json, (key, value: unknown) =>
-      key === '$async' && value === true ? undefined : value,
-    ) as AnySchema
+    JSON.parse(json, (key, value: unknown) => (key === '$async' && value === true ? undefined : value)) as AnySchema
   const id = root instanceof ExactObject ? (root.get('$id') ?? root.get('id')) : undefined
   const ajv = createAjv(draftOf(root))
   try {
     for (const reference of references) {
-      const uri =
-        typeof id === 'string' ? ajv.opts.uriResolver.resolve(id, reference.name) : reference.name
+      const uri = typeof id === 'string' ? ajv.opts.uriResolver.resolve(id, reference.name) : reference.name
       ajv.addSchema(plain(reference.text), uri)
     }
     return ajv.compile(plain(text))
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    throw new InvalidSchemaError(
-      `records cannot be validated against this schema: ${error.message}`,
-    )
+    throw new InvalidSchemaError(`records cannot be validated against this schema: ${error.message}`)
   }
 }
 

@@ -68,8 +68,7 @@ class Inclusion {
       const mark = this.#provisional.push(key) - 1
       this.#results.set(key, [])
       found = this.#budget.descend(() => this.#differences(reader, writers))
-      if (found.length > 0)
-        for (const each of this.#provisional.splice(mark)) this.#results.delete(each)
+      if (found.length > 0) for (const each of this.#provisional.splice(mark)) this.#results.delete(each)
       this.#results.set(key, found)
     }
     return found.map((difference) => ({ ...difference, path: path + difference.path }))
@@ -90,9 +89,7 @@ class Inclusion {
 
   /** The reader's conjuncts that are not also the writer's. Undefined if the reader accepts nothing. */
   #changedParts(reader: ExactJson, writers: readonly ExactObject[]): ExactObject[] | undefined {
-    return this.#conjuncts([reader])?.filter(
-      (part) => !writers.some((writer) => this.#equivalence.same(part, writer)),
-    )
+    return this.#conjuncts([reader])?.filter((part) => !writers.some((writer) => this.#equivalence.same(part, writer)))
   }
 
   /** `chosen` holds the `anyOf` and `oneOf` arrays from which `schemas` already includes a branch. */
@@ -123,11 +120,7 @@ class Inclusion {
   #accepts(reader: ExactJson, writer: WriterCase): SchemaDifference[] {
     const parts = this.#changedParts(reader, writer.schemas)
     if (parts === undefined)
-      return jsonDifference(
-        'SCHEMA_ADDED',
-        '',
-        'the reader allows no value here, and the writer does',
-      )
+      return jsonDifference('SCHEMA_ADDED', '', 'the reader allows no value here, and the writer does')
     return parts.flatMap((part) => this.#budget.descend(() => this.#partAccepts(part, writer)))
   }
 
@@ -135,8 +128,7 @@ class Inclusion {
     const { type } = writer
     if (!allowsType(reader, type)) {
       const isNarrowed = TYPES.some(
-        (other) =>
-          allowsType(reader, other) && writer.schemas.every((each) => allowsType(each, other)),
+        (other) => allowsType(reader, other) && writer.schemas.every((each) => allowsType(each, other)),
       )
       const description = `the writer allows values of type ${type}, and the reader's type is ${printExactJson(reader.get('type') ?? null)}`
       return jsonDifference(isNarrowed ? 'TYPE_NARROWED' : 'TYPE_CHANGED', '', description)
@@ -152,9 +144,7 @@ class Inclusion {
       ...(type === 'object' ? objectDifferences(input) : []),
       ...(type === 'array' ? arrayDifferences(input) : []),
       ...(type === 'string' ? stringDifferences(input) : []),
-      ...(type === 'number' || type === 'integer'
-        ? numberDifferences(input, type === 'integer')
-        : []),
+      ...(type === 'number' || type === 'integer' ? numberDifferences(input, type === 'integer') : []),
     ]
   }
 
@@ -163,25 +153,16 @@ class Inclusion {
     if (allowed === undefined) return []
     const path = reader.has('const') ? '/const' : '/enum'
     if (values === undefined)
-      return jsonDifference(
-        'ENUM_ARRAY_ADDED',
-        path,
-        'the reader lists the allowed values, and the writer does not',
-      )
+      return jsonDifference('ENUM_ARRAY_ADDED', path, 'the reader lists the allowed values, and the writer does not')
     this.#budget.spend(values.length)
     const missing = values.filter((value) => !allowed.has(value))
     return missing.length === 0
       ? []
-      : jsonDifference(
-          'ENUM_ARRAY_NARROWED',
-          path,
-          `the reader does not allow ${missing.join(', ')}`,
-        )
+      : jsonDifference('ENUM_ARRAY_NARROWED', path, `the reader does not allow ${missing.join(', ')}`)
   }
 
   #someBranchAccepts(branches: readonly ExactJson[], writer: WriterCase): SchemaDifference[] {
-    if (branches.some((branch) => this.#changedParts(branch, writer.schemas)?.length === 0))
-      return []
+    if (branches.some((branch) => this.#changedParts(branch, writer.schemas)?.length === 0)) return []
     let nearest: SchemaDifference[] | undefined
     for (const branch of branches) {
       const found = this.#accepts(branch, writer)
@@ -191,16 +172,10 @@ class Inclusion {
     }
     const { type, values = [] } = writer
     if (values.length > 1)
-      return values.flatMap((value) =>
-        this.#someBranchAccepts(branches, { ...writer, values: [value] }),
-      )
+      return values.flatMap((value) => this.#someBranchAccepts(branches, { ...writer, values: [value] }))
     return (
       nearest ??
-      jsonDifference(
-        'SUM_TYPE_NARROWED',
-        '',
-        `none of the reader's alternatives allows values of type ${type}`,
-      )
+      jsonDifference('SUM_TYPE_NARROWED', '', `none of the reader's alternatives allows values of type ${type}`)
     )
   }
 
@@ -208,19 +183,9 @@ class Inclusion {
   #negation(reader: ExactObject, writer: WriterCase): SchemaDifference[] {
     const excluded = reader.get('not')
     if (excluded === undefined) return []
-    if (this.#conjuncts([excluded])?.some((schema) => !allowsType(schema, writer.type)) ?? true)
-      return []
-    if (
-      valuesAt(writer.schemas, 'not').some(
-        (theirs) => this.compare('', theirs, [excluded]).length === 0,
-      )
-    )
-      return []
-    return jsonDifference(
-      'NOT_TYPE_EXTENDED',
-      '/not',
-      'the reader excludes values that the writer does not exclude',
-    )
+    if (this.#conjuncts([excluded])?.some((schema) => !allowsType(schema, writer.type)) ?? true) return []
+    if (valuesAt(writer.schemas, 'not').some((theirs) => this.compare('', theirs, [excluded]).length === 0)) return []
+    return jsonDifference('NOT_TYPE_EXTENDED', '/not', 'the reader excludes values that the writer does not exclude')
   }
 
   #ruleInput(reader: ExactObject, writer: WriterCase): RuleInput {
@@ -276,10 +241,7 @@ class Inclusion {
   }
 }
 
-const ALL_VALUES: Partial<Record<JsonType, readonly string[]>> = {
-  null: ['null'],
-  boolean: ['true', 'false'],
-}
+const ALL_VALUES: Partial<Record<JsonType, readonly string[]>> = { null: ['null'], boolean: ['true', 'false'] }
 
 function allowsType(schema: ExactObject, type: JsonType): boolean {
   const types = [schema.get('type') ?? type].flat()
@@ -287,8 +249,7 @@ function allowsType(schema: ExactObject, type: JsonType): boolean {
 }
 
 function typeOf(value: ExactJson): JsonType {
-  if (value instanceof ExactNumber)
-    return Number.isInteger(Number(value.text)) ? 'integer' : 'number'
+  if (value instanceof ExactNumber) return Number.isInteger(Number(value.text)) ? 'integer' : 'number'
   if (value instanceof ExactObject) return 'object'
   if (Array.isArray(value)) return 'array'
   return value === null ? 'null' : typeof value === 'string' ? 'string' : 'boolean'

@@ -18,8 +18,7 @@ const META_SCHEMAS = {
 export type JsonSchemaDraft = keyof typeof META_SCHEMAS
 
 export function draftOfUri(uri: string): JsonSchemaDraft | undefined {
-  const match =
-    /^https?:\/\/json-schema\.org\/draft(?:-0([467])|\/(2019|2020)-\d\d)\/schema(?:#|$)/.exec(uri)
+  const match = /^https?:\/\/json-schema\.org\/draft(?:-0([467])|\/(2019|2020)-\d\d)\/schema(?:#|$)/.exec(uri)
   return match === null ? undefined : (Number(match[1] ?? match[2]) as JsonSchemaDraft)
 }
 
@@ -44,8 +43,6 @@ export function createAjv(draft: JsonSchemaDraft): Ajv {
   }
   if (draft === 4) return new draft04.default(options)
   if (draft > 7) return draft === 2019 ? new Ajv2019(options) : new Ajv2020(options)
-  const draft06 = createRequire(import.meta.url)(
-    'ajv/dist/refs/json-schema-draft-06.json',
-  ) as AnySchemaObject
+  const draft06 = createRequire(import.meta.url)('ajv/dist/refs/json-schema-draft-06.json') as AnySchemaObject
   return new Ajv(options).addMetaSchema(draft06)
 }

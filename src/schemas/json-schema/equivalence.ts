@@ -26,8 +26,7 @@ export class SchemaEquivalence {
     for (const [a, b] of pairs) {
       this.#budget.spend()
       if (this.#shallow(a, b, pairs, assumed)) continue
-      if (first instanceof ExactObject && second instanceof ExactObject)
-        put(this.#known, first, second, false)
+      if (first instanceof ExactObject && second instanceof ExactObject) put(this.#known, first, second, false)
       return false
     }
     for (const [a, others] of assumed) for (const b of others.keys()) put(this.#known, a, b, true)

@@ -14,13 +14,8 @@ export function createJsonSchemaFormat(): SchemaFormat<JsonSchemaGraph> {
       if (!lenient) metaSchemas.check(graph.root, source.text)
       return graph
     },
-    canonical: ({ root }) => ({
-      text: printExactJson(root),
-      normalized: printExactJson(root, true),
-    }),
-    differences: ({ reader, writer, policy }) =>
-      jsonSchemaDifferences(reader, writer, policy === 'LENIENT'),
-    render: ({ root }, format) =>
-      format === 'comparable' ? printExactJson(root, true) : undefined,
+    canonical: ({ root }) => ({ text: printExactJson(root), normalized: printExactJson(root, true) }),
+    differences: ({ reader, writer, policy }) => jsonSchemaDifferences(reader, writer, policy === 'LENIENT'),
+    render: ({ root }, format) => (format === 'comparable' ? printExactJson(root, true) : undefined),
   }
 }

@@ -11,9 +11,7 @@ export const SUBSCHEMA_KEYWORDS = words(`
   additionalProperties unevaluatedProperties propertyNames`)
 
 /** The value is an object of schemas. */
-export const SCHEMA_MAP_KEYWORDS = words(
-  'properties patternProperties dependencies dependentSchemas',
-)
+export const SCHEMA_MAP_KEYWORDS = words('properties patternProperties dependencies dependentSchemas')
 
 /** The value is data that affects compatibility. */
 export const ASSERTION_KEYWORDS = words(`
@@ -35,8 +33,7 @@ export function mapAt(schema: ExactObject, keyword: string): ReadonlyMap<string,
 export function subschemasOf(schema: ExactObject): ExactJson[] {
   return [...schema].flatMap(([keyword, value]) => {
     if (SUBSCHEMA_KEYWORDS.includes(keyword)) return value
-    const isMap =
-      SCHEMA_MAP_KEYWORDS.includes(keyword) || keyword === 'definitions' || keyword === '$defs'
+    const isMap = SCHEMA_MAP_KEYWORDS.includes(keyword) || keyword === 'definitions' || keyword === '$defs'
     return isMap && value instanceof ExactObject ? [...value.values()] : []
   })
 }

@@ -52,9 +52,7 @@ function resolveUri(uri: string, base: string): string {
   const [path = ''] = uri.split('#', 1)
   const resolved = path === '' ? base : (URL.parse(path, base)?.href ?? path)
   if (resolved.length <= URI_LENGTH_MAX) return resolved
-  throw new InvalidSchemaError(
-    `the URI ${quoteExcerpt(resolved)} has more than ${URI_LENGTH_MAX} characters`,
-  )
+  throw new InvalidSchemaError(`the URI ${quoteExcerpt(resolved)} has more than ${URI_LENGTH_MAX} characters`)
 }
 
 class RefResolver {
@@ -78,8 +76,7 @@ class RefResolver {
         const ref = schema.get(keyword)
         if (typeof ref !== 'string') return []
         const target = this.#target(ref, place)
-        if (target !== undefined || lenient || place.reference !== undefined)
-          return [target ?? true]
+        if (target !== undefined || lenient || place.reference !== undefined) return [target ?? true]
         throw new InvalidSchemaError(
           `${keyword} ${quoteExcerpt(ref)} is neither in the schema nor among its references; nothing is fetched`,
           { text: place.text, offset: schema.offsetOf(keyword) },
@@ -115,14 +112,12 @@ class RefResolver {
     const [path = '', encoded = ''] = ref.split('#')
     const uri = resolveUri(path, from.base)
     const document = this.#byReferenceName.get(path) ?? this.#byUri.get(uri)
-    if (document === undefined)
-      return draftOfUri(ref) === undefined ? this.#byReferenceName.get(ref) : true
+    if (document === undefined) return draftOfUri(ref) === undefined ? this.#byReferenceName.get(ref) : true
     const place = this.#placeOf(document) ?? from
     const fragment = encoded.replace(/(?:%[\da-f]{2})+/gi, (run) =>
       Buffer.from(run.replaceAll('%', ''), 'hex').toString(),
     )
-    if (fragment !== '' && !fragment.startsWith('/'))
-      return this.#byUri.get(`${place.base}#${fragment}`)
+    if (fragment !== '' && !fragment.startsWith('/')) return this.#byUri.get(`${place.base}#${fragment}`)
     const target = pointerKeys(fragment).reduce<ExactJson | undefined>(jsonChild, document)
     if (!(target instanceof ExactObject)) return typeof target === 'boolean' ? target : undefined
     // A pointer may lead into an unknown keyword, such as OpenAPI's `components`.

@@ -16,9 +16,7 @@ export class MetaSchemas {
     this.#validators.set(draft, ajv)
     if (ajv.validate(metaSchemaUri(draft), toPlainJson(root))) return
     // Of the alternatives that failed, the one that got furthest is most likely what the user meant.
-    const [error] = (ajv.errors ?? []).toSorted(
-      (a, b) => b.instancePath.length - a.instancePath.length,
-    )
+    const [error] = (ajv.errors ?? []).toSorted((a, b) => b.instancePath.length - a.instancePath.length)
     const pointer = error?.instancePath ?? ''
     let offset = 0
     let node: ExactJson | undefined = root

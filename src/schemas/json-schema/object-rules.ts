@@ -25,12 +25,7 @@ const namesIn = (schemas: readonly ExactObject[], keyword: string): Set<string> 
   new Set(schemas.flatMap((schema) => [...mapAt(schema, keyword).keys()]))
 
 /** The subschemas of `schema` for one property. Where a pattern cannot be run, `assume` says whether to include what may apply. */
-function schemasFor(
-  input: RuleInput,
-  schema: ExactObject,
-  name: string,
-  assume: boolean,
-): ExactJson[] {
+function schemasFor(input: RuleInput, schema: ExactObject, name: string, assume: boolean): ExactJson[] {
   const declared = mapAt(schema, 'properties').get(name)
   const found = declared === undefined ? [] : [declared]
   let isAdditional = declared === undefined
@@ -53,8 +48,7 @@ function declaredProperties(input: RuleInput): SchemaDifference[] {
     input.budget.spend(writers.length)
     const path = `/properties/${pointerToken(name)}`
     const ours = schemasFor(input, reader, name, true)
-    if (ours.length === 0 && !evaluated.has(name))
-      ours.push(...valuesAt([reader], 'unevaluatedProperties'))
+    if (ours.length === 0 && !evaluated.has(name)) ours.push(...valuesAt([reader], 'unevaluatedProperties'))
     const theirs = writers.flatMap((writer) => schemasFor(input, writer, name, false))
     if (theirs.length === 0) theirs.push(...valuesAt(writers, 'unevaluatedProperties'))
     const found = ours.flatMap((schema) => input.compare(path, schema, theirs))
@@ -67,18 +61,10 @@ function declaredProperties(input: RuleInput): SchemaDifference[] {
             path,
             'the writer has this property, and the reader allows no undeclared ones',
           )
-        : jsonDifference(
-            'PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
-            path,
-            first.description,
-          )
+        : jsonDifference('PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', path, first.description)
     }
     if (!theirs.every((schema) => schema === true || input.same(schema, new ExactObject()))) {
-      return jsonDifference(
-        'PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
-        path,
-        first.description,
-      )
+      return jsonDifference('PROPERTY_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL', path, first.description)
     }
     if (input.isLenient) return []
     return jsonDifference(
@@ -93,21 +79,17 @@ function declaredProperties(input: RuleInput): SchemaDifference[] {
 /** Patterns correspond by their text; different patterns are assumed to overlap. */
 function undeclaredProperties(input: RuleInput): SchemaDifference[] {
   const { reader, writers } = input
-  const restKeyword = reader.has('additionalProperties')
-    ? 'additionalProperties'
-    : 'unevaluatedProperties'
+  const restKeyword = reader.has('additionalProperties') ? 'additionalProperties' : 'unevaluatedProperties'
   const rest = reader.get(restKeyword) ?? true
   const additional = valuesAt(writers, 'additionalProperties')
-  const writtenRest =
-    additional.length > 0 ? additional : valuesAt(writers, 'unevaluatedProperties')
+  const writtenRest = additional.length > 0 ? additional : valuesAt(writers, 'unevaluatedProperties')
   const read = mapAt(reader, 'patternProperties')
   const written = writers.flatMap((writer) => [...mapAt(writer, 'patternProperties')])
   const pathOf = (pattern: string): string => `/patternProperties/${pointerToken(pattern)}`
   const patterns = [...read].flatMap(([pattern, schema]) => {
     input.budget.spend(written.length)
     const same = written.filter(([other]) => other === pattern).map(([, theirs]) => theirs)
-    const alternatives =
-      same.length > 0 ? [same] : [writtenRest, ...written.map(([, theirs]) => [theirs])]
+    const alternatives = same.length > 0 ? [same] : [writtenRest, ...written.map(([, theirs]) => [theirs])]
     return alternatives.flatMap((theirs) => input.compare(pathOf(pattern), schema, theirs))
   })
   const dropped = written.flatMap(([pattern, theirs]) =>
@@ -122,11 +104,7 @@ function undeclaredProperties(input: RuleInput): SchemaDifference[] {
           `/${restKeyword}`,
           'the writer allows undeclared properties, and the reader does not',
         )
-      : jsonDifference(
-          'ADDITIONAL_PROPERTIES_NARROWED',
-          `/${restKeyword}${first.path}`,
-          first.description,
-        )
+      : jsonDifference('ADDITIONAL_PROPERTIES_NARROWED', `/${restKeyword}${first.path}`, first.description)
   return [...patterns, ...dropped, ...narrowed]
 }
 
@@ -137,13 +115,8 @@ function requiredProperties(input: RuleInput): SchemaDifference[] {
     if (typeof name !== 'string' || written.has(name)) return []
     const property = mapAt(input.reader, 'properties').get(name) ?? true
     if (input.conjuncts([property]).some((schema) => schema.has('default'))) return []
-    const description =
-      'the reader requires this property and has no default for it, and the writer may omit it'
-    return jsonDifference(
-      'REQUIRED_ATTRIBUTE_ADDED',
-      `/properties/${pointerToken(name)}`,
-      description,
-    )
+    const description = 'the reader requires this property and has no default for it, and the writer may omit it'
+    return jsonDifference('REQUIRED_ATTRIBUTE_ADDED', `/properties/${pointerToken(name)}`, description)
   })
 }
 

@@ -18,11 +18,7 @@ export interface RuleInput {
   matches(pattern: string, text: string): boolean | undefined
 }
 
-export function jsonDifference(
-  rule: string,
-  path: string,
-  description: string,
-): SchemaDifference[] {
+export function jsonDifference(rule: string, path: string, description: string): SchemaDifference[] {
   return [{ rule, path, description }]
 }
 
@@ -45,37 +41,27 @@ function boundsOf(schema: ExactObject, keyword: string): Bound[] {
   const [inclusive, exclusive] = [schema.get(keyword), schema.get(exclusiveKeyword)]
   const bounds: Bound[] = []
   // In draft 4, exclusiveMinimum is a boolean that modifies minimum.
-  if (inclusive instanceof ExactNumber)
-    bounds.push({ keyword, limit: inclusive, isExclusive: exclusive === true })
-  if (exclusive instanceof ExactNumber)
-    bounds.push({ keyword: exclusiveKeyword, limit: exclusive, isExclusive: true })
+  if (inclusive instanceof ExactNumber) bounds.push({ keyword, limit: inclusive, isExclusive: exclusive === true })
+  if (exclusive instanceof ExactNumber) bounds.push({ keyword: exclusiveKeyword, limit: exclusive, isExclusive: true })
   return bounds
 }
 
-const numeric = ({ text }: ExactNumber): number | bigint =>
-  /^-?\d{1,40}$/.test(text) ? BigInt(text) : Number(text)
+const numeric = ({ text }: ExactNumber): number | bigint => (/^-?\d{1,40}$/.test(text) ? BigInt(text) : Number(text))
 
 /** For `minLength` and `maxLength`, `suffix` is `Length`; for `minimum` and `maximum` it is `imum`. */
-export function boundDifferences(
-  { reader, writers }: RuleInput,
-  suffix: string,
-): SchemaDifference[] {
+export function boundDifferences({ reader, writers }: RuleInput, suffix: string): SchemaDifference[] {
   return (['min', 'max'] as const).flatMap((side) => {
     const written = writers.flatMap((writer) => boundsOf(writer, side + suffix))
     return boundsOf(reader, side + suffix).flatMap(({ keyword, limit, isExclusive }) => {
       const read = numeric(limit)
       if (side === 'min' && suffix !== 'imum' && read <= 0) return []
       const isImplied = written.some((bound) => {
-        const [low, high] =
-          side === 'min' ? [read, numeric(bound.limit)] : [numeric(bound.limit), read]
+        const [low, high] = side === 'min' ? [read, numeric(bound.limit)] : [numeric(bound.limit), read]
         return isExclusive && !bound.isExclusive ? low < high : low <= high
       })
       if (isImplied) return []
       const change = written.length === 0 ? 'ADDED' : side === 'min' ? 'INCREASED' : 'DECREASED'
-      const theirs =
-        written[0] === undefined
-          ? 'no such limit'
-          : `${written[0].keyword} ${written[0].limit.text}`
+      const theirs = written[0] === undefined ? 'no such limit' : `${written[0].keyword} ${written[0].limit.text}`
       return jsonDifference(
         ruleName(keyword, change),
         `/${keyword}`,
@@ -86,19 +72,11 @@ export function boundDifferences(
 }
 
 /** For keywords whose inclusion cannot be decided: one of the writer's schemas must have the reader's values for all of them. */
-export function unchangedKeywords(
-  input: RuleInput,
-  keywords: readonly [string, ...string[]],
-): SchemaDifference[] {
+export function unchangedKeywords(input: RuleInput, keywords: readonly [string, ...string[]]): SchemaDifference[] {
   const { reader, writers } = input
   const [keyword] = keywords
   if (!reader.has(keyword)) return []
-  if (
-    writers.some((writer) =>
-      keywords.every((each) => input.same(reader.get(each), writer.get(each))),
-    )
-  )
-    return []
+  if (writers.some((writer) => keywords.every((each) => input.same(reader.get(each), writer.get(each))))) return []
   const change = writers.some((writer) => writer.has(keyword)) ? 'CHANGED' : 'ADDED'
   const description = `the reader has a constraint (${keywords.join(', ')}) that the writer does not have in the same form`
   return jsonDifference(ruleName(keyword, change), `/${keyword}`, description)
@@ -112,9 +90,7 @@ export function numberDifferences(input: RuleInput, isInteger: boolean): SchemaD
   const bounds = boundDifferences(input, 'imum')
   const step = input.reader.get('multipleOf')
   if (!(step instanceof ExactNumber)) return bounds
-  const written = valuesAt(input.writers, 'multipleOf').filter(
-    (value) => value instanceof ExactNumber,
-  )
+  const written = valuesAt(input.writers, 'multipleOf').filter((value) => value instanceof ExactNumber)
   const isImplied = [...written.map(({ text }) => Number(text)), ...(isInteger ? [1] : [])].some(
     // Rounding absorbs binary fractions: 0.3 / 0.1 is not exactly 3.
     (multiple) => Number.isInteger(Number((multiple / Number(step.text)).toPrecision(15))),

@@ -100,10 +100,7 @@ const TEXTS: ReadonlyMap<string, string> = new Map([
     'confluent/type/decimal.proto',
     `package confluent.type; ${message('Decimal', 'bytes value, uint32 precision, int32 scale')}`,
   ],
-  [
-    'confluent/type/variant.proto',
-    `package confluent.type; ${message('Variant', 'bytes metadata, bytes value')}`,
-  ],
+  ['confluent/type/variant.proto', `package confluent.type; ${message('Variant', 'bytes metadata, bytes value')}`],
   // The path under which some of Confluent's clients have shipped Decimal.
   ['confluent/types/decimal.proto', 'import public "confluent/type/decimal.proto";'],
 ])

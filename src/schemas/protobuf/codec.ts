@@ -16,12 +16,7 @@ import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire'
 import type { DescriptorProto } from '@bufbuild/protobuf/wkt'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactNumber, ExactObject } from '../exact-json.ts'
-import {
-  type JsonKind,
-  RECORD_DEPTH_MAX,
-  type RecordCodec,
-  InvalidRecordError,
-} from '../records/codec.ts'
+import { type JsonKind, RECORD_DEPTH_MAX, type RecordCodec, InvalidRecordError } from '../records/codec.ts'
 import type { SchemaSource } from '../schema.ts'
 import { packageScopeName, type ProtoFile } from './file.ts'
 import { loadProtobuf, type ProtoSchema } from './load.ts'
@@ -35,19 +30,13 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
       refusedByLibrary(() => {
         const reader = new BinaryReader(payload)
         const count = reader.sint32()
-        if (count < 0 || count > RECORD_DEPTH_MAX)
-          throw new InvalidRecordError('invalid message indexes')
+        if (count < 0 || count > RECORD_DEPTH_MAX) throw new InvalidRecordError('invalid message indexes')
         const indexes = count === 0 ? [0] : Array.from({ length: count }, () => reader.sint32())
         const body = payload.subarray(reader.pos)
         const { type, warning } = messageOfRecord(schema, indexes, body)
-        if (type === undefined)
-          throw new InvalidRecordError(`the schema has no message at index ${indexes.join('.')}`)
+        if (type === undefined) throw new InvalidRecordError(`the schema has no message at index ${indexes.join('.')}`)
         const message = readMessage(type, body)
-        const json = toJsonString(type, message, {
-          registry,
-          useProtoFieldName: true,
-          alwaysEmitImplicit: true,
-        })
+        const json = toJsonString(type, message, { registry, useProtoFieldName: true, alwaysEmitImplicit: true })
         const decoded = { json, message: type.typeName }
         return warning === undefined ? decoded : { ...decoded, warning }
       }),
@@ -55,17 +44,12 @@ export function protobufCodec(source: SchemaSource): RecordCodec {
       const type = messageNamed(schema, name)
       const indexes = indexesOf(schema.file, type)
       const writer = new BinaryWriter()
-      for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes])
-        writer.sint32(number)
-      const bytes = refusedByLibrary(() =>
-        toBinary(type, fromJson(type, forLibrary(value), { registry })),
-      )
+      for (const number of indexes.join() === '0' ? [0] : [indexes.length, ...indexes]) writer.sint32(number)
+      const bytes = refusedByLibrary(() => toBinary(type, fromJson(type, forLibrary(value), { registry })))
       return writer.raw(bytes).finish()
     },
     fieldKinds(column, name) {
-      const field = messageNamed(schema, name).fields.find(
-        (each) => each.name === column || each.jsonName === column,
-      )
+      const field = messageNamed(schema, name).fields.find((each) => each.name === column || each.jsonName === column)
       return field && kindsOf(field)
     },
   }
@@ -85,9 +69,7 @@ function messageOfRecord(
 ): { readonly type: DescMessage | undefined; readonly warning?: string } {
   const type = messageAt(schema, indexes)
   const other = countTo(schema, indexes, (siblings) =>
-    placeholdersOf(schema.file, siblings).size > 0
-      ? indexedMessages(schema.file, siblings)
-      : siblings,
+    placeholdersOf(schema.file, siblings).size > 0 ? indexedMessages(schema.file, siblings) : siblings,
   )
   if (type === undefined || other === undefined || other === type) return { type }
   const fits = declaresAllFields(type, body)
@@ -172,15 +154,11 @@ function kindsOf(field: DescField): JsonKind[] {
   if (field.fieldKind === 'map') return ['null', 'object']
   if (field.fieldKind === 'enum') return ['null', 'number', 'string']
   if (field.fieldKind === 'message') {
-    const [wrapped] =
-      field.message.file.name === 'google/protobuf/wrappers' ? field.message.fields : []
+    const [wrapped] = field.message.file.name === 'google/protobuf/wrappers' ? field.message.fields : []
     return wrapped === undefined ? ['null', 'object', 'array', 'string'] : kindsOf(wrapped)
   }
   if (field.scalar === ScalarType.BOOL) return ['null', 'boolean']
-  return [
-    'null',
-    field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES ? 'string' : 'number',
-  ]
+  return ['null', field.scalar === ScalarType.STRING || field.scalar === ScalarType.BYTES ? 'string' : 'number']
 }
 
 /** An integer that a double cannot hold becomes a string, which every numeric field accepts. */

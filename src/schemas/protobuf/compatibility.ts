@@ -17,14 +17,7 @@ import { placeholdersOf } from './message-indexes.ts'
 
 /** Types of one group read each other's bytes. Each other type is alone in its group. */
 const WIRE_GROUPS: readonly (readonly FieldType[])[] = [
-  [
-    FieldType.INT32,
-    FieldType.INT64,
-    FieldType.UINT32,
-    FieldType.UINT64,
-    FieldType.BOOL,
-    FieldType.ENUM,
-  ],
+  [FieldType.INT32, FieldType.INT64, FieldType.UINT32, FieldType.UINT64, FieldType.BOOL, FieldType.ENUM],
   [FieldType.SINT32, FieldType.SINT64],
   [FieldType.FIXED32, FieldType.SFIXED32],
   [FieldType.FIXED64, FieldType.SFIXED64],
@@ -51,8 +44,7 @@ class Comparison {
     this.#reader = reader
     this.#writer = writer
     for (const type of [...reader.registry, ...writer.registry]) {
-      if (type.kind === 'message')
-        for (const field of type.fields) this.#resolved.set(field.proto, field)
+      if (type.kind === 'message') for (const field of type.fields) this.#resolved.set(field.proto, field)
     }
   }
 
@@ -108,11 +100,7 @@ class Comparison {
       const other = read.get(field.number)
       const at = `${path}.${field.name}`
       if (this.#isRequired(field) && !this.#isRequired(other)) {
-        this.#report(
-          'REQUIRED_FIELD_REMOVED',
-          at,
-          `the writer requires field ${field.number}, and the reader does not`,
-        )
+        this.#report('REQUIRED_FIELD_REMOVED', at, `the writer requires field ${field.number}, and the reader does not`)
       }
       const oneof = oneofName(writer, field)
       if (oneof !== undefined && other === undefined && remaining.has(oneof)) {
@@ -138,13 +126,9 @@ class Comparison {
       const before = fields.flatMap(({ number }) => written.get(number) ?? [])
       const independent = new Set(before.map((field) => oneofName(writer, field) ?? field))
       if (oneof === undefined || independent.size < 2) continue
-      const moved = before
-        .filter((field) => oneofName(writer, field) !== oneof)
-        .map(({ name }) => name)
+      const moved = before.filter((field) => oneofName(writer, field) !== oneof).map(({ name }) => name)
       this.#report(
-        writerOneofs.has(oneof)
-          ? 'FIELD_MOVED_TO_EXISTING_ONEOF'
-          : 'MULTIPLE_FIELDS_MOVED_TO_ONEOF',
+        writerOneofs.has(oneof) ? 'FIELD_MOVED_TO_EXISTING_ONEOF' : 'MULTIPLE_FIELDS_MOVED_TO_ONEOF',
         `${path}.${oneof}`,
         `the writer has ${moved.join(', ')} outside this oneof, and can set several of its fields at once`,
       )
@@ -159,14 +143,8 @@ class Comparison {
         `field ${reader.number} is ${describe(reader)} for the reader and ${describe(writer)} for the writer`,
       )
     if (isMessage(reader) || isMessage(writer)) {
-      const [read, written] = [
-        messageNamed(this.#reader, reader.typeName),
-        messageNamed(this.#writer, writer.typeName),
-      ]
-      if (
-        isMessage(reader) !== isMessage(writer) ||
-        this.#isDelimited(reader) !== this.#isDelimited(writer)
-      )
+      const [read, written] = [messageNamed(this.#reader, reader.typeName), messageNamed(this.#writer, writer.typeName)]
+      if (isMessage(reader) !== isMessage(writer) || this.#isDelimited(reader) !== this.#isDelimited(writer))
         mismatch('FIELD_KIND_CHANGED')
       // An entry's name follows its field's name, which may change.
       else if (read?.options?.mapEntry && written?.options?.mapEntry) {
@@ -176,8 +154,7 @@ class Comparison {
         nameInPackage(this.#reader, reader) === nameInPackage(this.#writer, writer)
       ) {
         this.#compareLater(reader.typeName, writer.typeName)
-      } else if (read?.options?.mapEntry || written?.options?.mapEntry)
-        mismatch('FIELD_KIND_CHANGED')
+      } else if (read?.options?.mapEntry || written?.options?.mapEntry) mismatch('FIELD_KIND_CHANGED')
       else mismatch('FIELD_NAMED_TYPE_CHANGED')
     } else if (wireGroup(reader) !== wireGroup(writer)) mismatch('FIELD_SCALAR_KIND_CHANGED')
     else if (reader.type !== FieldType.STRING && reader.type !== FieldType.BYTES) {
@@ -188,18 +165,12 @@ class Comparison {
   }
 
   #isRequired(field: Field | undefined): boolean {
-    return (
-      field !== undefined && this.#resolved.get(field)?.presence === FieldPresence.LEGACY_REQUIRED
-    )
+    return field !== undefined && this.#resolved.get(field)?.presence === FieldPresence.LEGACY_REQUIRED
   }
 
   #isDelimited(field: Field): boolean {
     const resolved = this.#resolved.get(field)
-    return (
-      resolved !== undefined &&
-      'delimitedEncoding' in resolved &&
-      resolved.delimitedEncoding === true
-    )
+    return resolved !== undefined && 'delimitedEncoding' in resolved && resolved.delimitedEncoding === true
   }
 
   #report(rule: string, path: string, description: string): void {

@@ -10,10 +10,7 @@ import { printProtoFile } from './print.ts'
 
 export const protobufFormat: SchemaFormat<ProtoSchema> = {
   parse: loadProtobuf,
-  canonical: ({ file }) => ({
-    text: printProtoFile(file, 'stored'),
-    normalized: printProtoFile(file, 'normalized'),
-  }),
+  canonical: ({ file }) => ({ text: printProtoFile(file, 'stored'), normalized: printProtoFile(file, 'normalized') }),
   differences: ({ reader, writer }) => protobufDifferences(reader, writer),
   render: ({ file }, format, fileName) => {
     if (format === 'comparable') return printProtoFile(file, format)

@@ -1,23 +1,12 @@
 // Converts between options as written and the option messages of a descriptor, by way of Protobuf's text format.
 
-import {
-  type DescMessage,
-  fromBinary,
-  type Message,
-  type Registry,
-  toBinary,
-} from '@bufbuild/protobuf'
+import { type DescMessage, fromBinary, type Message, type Registry, toBinary } from '@bufbuild/protobuf'
 import { fromText, toText } from '@bufbuild/protobuf/txtpb'
 import * as pb from '@bufbuild/protobuf/wkt'
 import { quoteExcerpt } from '../errors.ts'
 import { defaultJsonName, packageScopeName, type ProtoFile, protoScopes } from './file.ts'
 import type { ProtoSymbols } from './link.ts'
-import {
-  parseOptionValue,
-  printOptionValue,
-  type ProtoOption,
-  type ProtoOptionValue,
-} from './options.ts'
+import { parseOptionValue, printOptionValue, type ProtoOption, type ProtoOptionValue } from './options.ts'
 import { cEscaped, protoInteger, protoStringLiteral, ProtoTokens } from './tokens.ts'
 
 const FieldType = pb.FieldDescriptorProto_Type
@@ -29,11 +18,8 @@ interface OptionSite {
 }
 
 function optionSites(file: pb.FileDescriptorProto): OptionSite[] {
-  const at = (
-    scope: string,
-    schema: DescMessage,
-    elements: readonly OptionSite['element'][] = [],
-  ): OptionSite[] => elements.map((element) => ({ element, schema, scope }))
+  const at = (scope: string, schema: DescMessage, elements: readonly OptionSite['element'][] = []): OptionSite[] =>
+    elements.map((element) => ({ element, schema, scope }))
   const root = packageScopeName(file)
   return [
     ...at(root, pb.FileOptionsSchema, [file]),
@@ -61,8 +47,7 @@ function optionSites(file: pb.FileDescriptorProto): OptionSite[] {
 const isField = (element: object): element is pb.FieldDescriptorProto =>
   (element as Message).$typeName === pb.FieldDescriptorProtoSchema.typeName
 
-export const isCustomOption = ({ path }: ProtoOption): boolean =>
-  path.some((part) => part.startsWith('('))
+export const isCustomOption = ({ path }: ProtoOption): boolean => path.some((part) => part.startsWith('('))
 
 /**
  * Stores a linked file's options in its descriptor: the standard ones without `registry`, the custom ones with it, because the registry
@@ -70,11 +55,7 @@ export const isCustomOption = ({ path }: ProtoOption): boolean =>
  */
 export function interpretOptions(
   file: ProtoFile,
-  context: {
-    readonly symbols: ProtoSymbols
-    readonly lenient: boolean
-    readonly registry?: Registry
-  },
+  context: { readonly symbols: ProtoSymbols; readonly lenient: boolean; readonly registry?: Registry },
 ): void {
   const { symbols, lenient, registry } = context
   for (const { element, schema, scope } of optionSites(file.proto)) {
@@ -83,8 +64,7 @@ export function interpretOptions(
       if (isCustomOption(option) !== (registry !== undefined)) continue
       const name = option.path.join('.')
       try {
-        if (isField(element) && name === 'json_name')
-          element.jsonName = stringOf(option.value).toString()
+        if (isField(element) && name === 'json_name') element.jsonName = stringOf(option.value).toString()
         else if (isField(element) && name === 'default') {
           element.defaultValue = defaultValueText(file, element, option.value, symbols)
         } else {
@@ -94,8 +74,7 @@ export function interpretOptions(
       } catch (error) {
         // The library reports a bad value with a plain Error.
         if (!(error instanceof Error)) throw error
-        if (!lenient)
-          file.fail(`invalid option ${quoteExcerpt(name)}: ${error.message}`, option.offset)
+        if (!lenient) file.fail(`invalid option ${quoteExcerpt(name)}: ${error.message}`, option.offset)
       }
     }
     if (parts.length === 0) continue
@@ -103,9 +82,7 @@ export function interpretOptions(
     if (element.options !== undefined) parts.unshift(toBinary(schema, element.options))
     const merged = fromBinary(schema, Buffer.concat(parts))
     // Extensions stay separate records until they are parsed, and equal schemas should have equal descriptors.
-    element.options = registry
-      ? fromText(schema, toText(schema, merged, { registry }), { registry })
-      : merged
+    element.options = registry ? fromText(schema, toText(schema, merged, { registry }), { registry }) : merged
   }
 }
 
@@ -138,8 +115,7 @@ function defaultValueText(
   symbols: ProtoSymbols,
 ): string {
   if (file.proto.syntax === 'proto3') throw new Error('proto3 has no explicit defaults')
-  if (field.label === pb.FieldDescriptorProto_Label.REPEATED)
-    throw new Error('the field is repeated')
+  if (field.label === pb.FieldDescriptorProto_Label.REPEATED) throw new Error('the field is repeated')
   if (field.type === FieldType.STRING) return stringOf(value).toString()
   if (field.type === FieldType.BYTES) return cEscaped(stringOf(value))
   const text = printOptionValue(value)
@@ -194,8 +170,7 @@ function pseudoOptions(field: pb.FieldDescriptorProto): ProtoOption[] {
   if (Object.hasOwn(field, 'defaultValue')) {
     const { type, defaultValue } = field
     if (type === FieldType.STRING) options.push(option('default', protoStringLiteral(defaultValue)))
-    else
-      options.push(option('default', type === FieldType.BYTES ? `"${defaultValue}"` : defaultValue))
+    else options.push(option('default', type === FieldType.BYTES ? `"${defaultValue}"` : defaultValue))
   }
   if (field.jsonName !== '' && field.jsonName !== defaultJsonName(field.name)) {
     options.push(option('json_name', protoStringLiteral(field.jsonName)))

@@ -51,21 +51,18 @@ export class ProtoSymbols {
     }
     for (const service of file.proto.service) {
       add(root, service, { file, kind: 'service' })
-      for (const each of service.method)
-        add(`${root}.${service.name}`, each, { file, kind: 'member' })
+      for (const each of service.method) add(`${root}.${service.name}`, each, { file, kind: 'member' })
     }
   }
 
   /** The full name that `name` has when it is written in `scope`. The innermost scope that declares its first part decides. */
   resolve(name: string, scope: string, kinds: readonly ProtoSymbol['kind'][]): string | undefined {
-    const isWanted = (fullName: string): boolean =>
-      kinds.includes(this.#symbols.get(fullName)?.kind ?? 'member')
+    const isWanted = (fullName: string): boolean => kinds.includes(this.#symbols.get(fullName)?.kind ?? 'member')
     if (name.startsWith('.')) return isWanted(name) ? name : undefined
     const first = name.split('.', 1)[0]
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {
       if (isWanted(`${outer}.${name}`)) return `${outer}.${name}`
-      const hidesOuter =
-        first !== name && this.#symbols.get(`${outer}.${first}`)?.kind === 'message'
+      const hidesOuter = first !== name && this.#symbols.get(`${outer}.${first}`)?.kind === 'message'
       if (hidesOuter || outer === '') return undefined
     }
   }
@@ -75,22 +72,10 @@ export class ProtoSymbols {
 const NAME_LENGTH_MAX = 1024
 
 /** `visible` holds the file, its imports, and what those import publicly. */
-export function linkProtoFile(
-  file: ProtoFile,
-  symbols: ProtoSymbols,
-  visible: ReadonlySet<ProtoFile>,
-): void {
-  const link = <Key extends TypeNameKey>(
-    element: Record<Key, string>,
-    key: Key,
-    scope: string,
-  ): ProtoSymbol => {
+export function linkProtoFile(file: ProtoFile, symbols: ProtoSymbols, visible: ReadonlySet<ProtoFile>): void {
+  const link = <Key extends TypeNameKey>(element: Record<Key, string>, key: Key, scope: string): ProtoSymbol => {
     const written = element[key]
-    const fullName = symbols.resolve(
-      written,
-      scope,
-      key === 'typeName' ? ['message', 'enum'] : ['message'],
-    )
+    const fullName = symbols.resolve(written, scope, key === 'typeName' ? ['message', 'enum'] : ['message'])
     const symbol = symbols.get(fullName ?? '')
     if (fullName === undefined || symbol === undefined) {
       return file.fail(`unknown type ${quoteExcerpt(written)}; define it or import it`, element)
@@ -108,8 +93,7 @@ export function linkProtoFile(
     if (field.extendee !== '') link(field, 'extendee', scope)
     if (field.typeName === '') return
     const { kind } = link(field, 'typeName', scope)
-    if (field.type !== FieldType.GROUP)
-      field.type = kind === 'enum' ? FieldType.ENUM : FieldType.MESSAGE
+    if (field.type !== FieldType.GROUP) field.type = kind === 'enum' ? FieldType.ENUM : FieldType.MESSAGE
   }
   for (const { name, message, extensions } of protoScopes(file.proto)) {
     for (const field of [...(message?.field ?? []), ...extensions]) linkField(field, name)

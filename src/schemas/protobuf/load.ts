@@ -1,11 +1,7 @@
 // Loads a Protobuf schema, given as text or as a base64 descriptor, with everything that it imports.
 
 import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
-import {
-  type FileDescriptorProto,
-  FileDescriptorProtoSchema,
-  FileDescriptorSetSchema,
-} from '@bufbuild/protobuf/wkt'
+import { type FileDescriptorProto, FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { inReference, InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { isProtoDescriptor, type SchemaParseOptions, type SchemaSource } from '../schema.ts'
 import { builtInProtoFile } from './built-ins.ts'
@@ -87,10 +83,7 @@ class ProtoLoader {
       content ??= create(FileDescriptorProtoSchema, { name: path })
     }
     if (content === undefined) {
-      return importer.fail(
-        `the import ${quoteExcerpt(path)} is not built in; add a reference with this name`,
-        path,
-      )
+      return importer.fail(`the import ${quoteExcerpt(path)} is not built in; add a reference with this name`, path)
     }
     return inReference(path, () => {
       if (typeof content === 'string') return this.load(path, content, true)

@@ -4,11 +4,7 @@
 // at that index, because protoc and Go's parsers refuse text that spells out a map entry (decision 0059).
 
 import { create } from '@bufbuild/protobuf'
-import {
-  type DescriptorProto,
-  DescriptorProtoSchema,
-  type FileDescriptorProto,
-} from '@bufbuild/protobuf/wkt'
+import { type DescriptorProto, DescriptorProtoSchema, type FileDescriptorProto } from '@bufbuild/protobuf/wkt'
 import type { ProtoFile } from './file.ts'
 
 type Messages = readonly DescriptorProto[]
@@ -22,13 +18,8 @@ export function placeholderFor(message: DescriptorProto, siblings: Messages): De
 }
 
 /** Each placeholder among the siblings, with the implicit message whose index it holds. */
-export function placeholdersOf(
-  file: ProtoFile,
-  siblings: Messages,
-): Map<DescriptorProto, DescriptorProto> {
-  const implicit = new Map(
-    siblings.filter((one) => file.implicitMessages.has(one)).map((one) => [one.name, one]),
-  )
+export function placeholdersOf(file: ProtoFile, siblings: Messages): Map<DescriptorProto, DescriptorProto> {
+  const implicit = new Map(siblings.filter((one) => file.implicitMessages.has(one)).map((one) => [one.name, one]))
   const placeholders = new Map<DescriptorProto, DescriptorProto>()
   for (const one of siblings) {
     const members = one.field.length + one.nestedType.length + one.enumType.length
@@ -44,9 +35,7 @@ export function placeholdersOf(
 /** The siblings that a record can name, by index. */
 export function indexedMessages(file: ProtoFile, siblings: Messages): DescriptorProto[] {
   const placeholders = placeholdersOf(file, siblings)
-  return siblings
-    .filter((one) => !file.implicitMessages.has(one))
-    .map((one) => placeholders.get(one) ?? one)
+  return siblings.filter((one) => !file.implicitMessages.has(one)).map((one) => placeholders.get(one) ?? one)
 }
 
 /** The file's descriptor without placeholders, and with every message at its index. */

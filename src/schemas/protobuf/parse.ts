@@ -4,14 +4,7 @@
 import { create } from '@bufbuild/protobuf'
 import * as pb from '@bufbuild/protobuf/wkt'
 import { quoteExcerpt } from '../errors.ts'
-import {
-  defaultJsonName,
-  ENUM_NUMBER_MAX,
-  FIELD_NUMBER_MAX,
-  mapEntryName,
-  PROTO_SCALARS,
-  ProtoFile,
-} from './file.ts'
+import { defaultJsonName, ENUM_NUMBER_MAX, FIELD_NUMBER_MAX, mapEntryName, PROTO_SCALARS, ProtoFile } from './file.ts'
 import { parseProtoOption } from './options.ts'
 import { ProtoTokens } from './tokens.ts'
 
@@ -55,11 +48,7 @@ class ProtoParser {
     const { proto } = this.#file
     if (tokens.current === '') tokens.fail('the schema is empty')
     if (tokens.current === 'syntax' || tokens.current === 'edition') this.#syntaxStatement()
-    const container = {
-      messages: proto.messageType,
-      enums: proto.enumType,
-      extensions: proto.extension,
-    }
+    const container = { messages: proto.messageType, enums: proto.enumType, extensions: proto.extension }
     while (tokens.current !== '') {
       if (this.#emptyOrOption(proto) || this.#declaration(container)) continue
       if (tokens.current === 'package') this.#package()
@@ -100,10 +89,8 @@ class ProtoParser {
     const tokens = this.#tokens
     const { proto, offsets } = this.#file
     const isOptionOnly = proto.edition >= pb.Edition.EDITION_2024 && tokens.accept('option')
-    if (!isOptionOnly && tokens.accept('public'))
-      proto.publicDependency.push(proto.dependency.length)
-    else if (!isOptionOnly && tokens.accept('weak'))
-      proto.weakDependency.push(proto.dependency.length)
+    if (!isOptionOnly && tokens.accept('public')) proto.publicDependency.push(proto.dependency.length)
+    else if (!isOptionOnly && tokens.accept('weak')) proto.weakDependency.push(proto.dependency.length)
     const { offset } = tokens
     const path = tokens.bytes().toString()
     if (offsets.has(path)) tokens.fail(`${quoteExcerpt(path)} is imported twice`, offset)
@@ -121,12 +108,7 @@ class ProtoParser {
       ['export', 'local'].includes(tokens.current) &&
       ['message', 'enum'].includes(tokens.following)
     const visibility = hasVisibility
-      ? {
-          visibility:
-            pb.SymbolVisibility[
-              tokens.next() === 'local' ? 'VISIBILITY_LOCAL' : 'VISIBILITY_EXPORT'
-            ],
-        }
+      ? { visibility: pb.SymbolVisibility[tokens.next() === 'local' ? 'VISIBILITY_LOCAL' : 'VISIBILITY_EXPORT'] }
       : {}
     if (tokens.accept('message')) {
       const message = this.#named(create(pb.DescriptorProtoSchema, visibility), 'a message name')
@@ -147,11 +129,7 @@ class ProtoParser {
 
   #messageBody(message: pb.DescriptorProto): void {
     const tokens = this.#tokens
-    const container = {
-      messages: message.nestedType,
-      enums: message.enumType,
-      extensions: message.extension,
-    }
+    const container = { messages: message.nestedType, enums: message.enumType, extensions: message.extension }
     tokens.block('{', '}', () => {
       if (this.#emptyOrOption(message) || this.#declaration(container)) return
       if (tokens.accept('oneof')) this.#oneof(message, container)
@@ -179,8 +157,7 @@ class ProtoParser {
     this.#tokens.block('{', '}', () => {
       if (!this.#emptyOrOption(oneof)) message.field.push(this.#field(container, { oneofIndex }))
     })
-    if (message.field.length === fieldsBefore)
-      this.#file.fail('a oneof needs at least one field', oneof)
+    if (message.field.length === fieldsBefore) this.#file.fail('a oneof needs at least one field', oneof)
   }
 
   #field(
@@ -303,9 +280,7 @@ class ProtoParser {
       if (!isValue && this.#emptyOrOption(type)) return
       if (!isValue && tokens.accept('reserved')) {
         for (const [start, end] of this.#reserved(type.reservedName, min, ENUM_NUMBER_MAX)) {
-          type.reservedRange.push(
-            create(pb.EnumDescriptorProto_EnumReservedRangeSchema, { start, end }),
-          )
+          type.reservedRange.push(create(pb.EnumDescriptorProto_EnumReservedRangeSchema, { start, end }))
         }
         return
       }

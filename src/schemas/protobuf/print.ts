@@ -117,10 +117,7 @@ class ProtoPrinter {
   file(): string {
     const { proto } = this.#file
     const siblings = this.#siblings(packageScopeName(proto), proto.messageType, proto.extension)
-    const head = [
-      this.#syntaxStatement(),
-      ...(proto.package === '' ? [] : [`package ${proto.package};`]),
-    ]
+    const head = [this.#syntaxStatement(), ...(proto.package === '' ? [] : [`package ${proto.package};`])]
     return `${sections([
       head,
       this.#imports(),
@@ -142,36 +139,22 @@ class ProtoPrinter {
       ...publicDependency.map((i) => [i, 'public '] as const),
     ])
     return ['', 'public ', 'weak ', 'option '].flatMap((kind) => {
-      const paths =
-        kind === 'option '
-          ? optionDependency
-          : dependency.filter((_, i) => (kinds.get(i) ?? '') === kind)
-      return (this.#normalize ? paths.toSorted() : paths).map(
-        (path) => `import ${kind}${protoStringLiteral(path)};`,
-      )
+      const paths = kind === 'option ' ? optionDependency : dependency.filter((_, i) => (kinds.get(i) ?? '') === kind)
+      return (this.#normalize ? paths.toSorted() : paths).map((path) => `import ${kind}${protoStringLiteral(path)};`)
     })
   }
 
-  #siblings(
-    scope: string,
-    messages: readonly pb.DescriptorProto[],
-    fields: readonly Field[],
-  ): Siblings {
+  #siblings(scope: string, messages: readonly pb.DescriptorProto[], fields: readonly Field[]): Siblings {
     return new Siblings(scope, messages, fields, { file: this.#file, layout: this.#layout })
   }
 
   /** Messages and enums, then extensions. */
-  #declarations(
-    siblings: Siblings,
-    { enumType, extension }: pb.DescriptorProto | pb.FileDescriptorProto,
-  ): string[][] {
+  #declarations(siblings: Siblings, { enumType, extension }: pb.DescriptorProto | pb.FileDescriptorProto): string[][] {
     const types = [
       ...this.#messages(siblings, siblings.take(false)),
       ...this.#sorted(enumType, byName).map((type) => this.#enum(type)),
     ]
-    const byExtendee = Map.groupBy(this.#sorted(extension, byNumber), (field) =>
-      this.#typeName(field, 'extendee'),
-    )
+    const byExtendee = Map.groupBy(this.#sorted(extension, byNumber), (field) => this.#typeName(field, 'extendee'))
     const blocks = [...byExtendee].flatMap(([extendee, fields]) => [
       ...this.#messages(siblings, siblings.takeBefore(fields)),
       block(`extend ${extendee}`, [fields.map((field) => this.#field(field, siblings))]),
@@ -180,9 +163,7 @@ class ProtoPrinter {
   }
 
   #messages({ scope }: Siblings, messages: readonly pb.DescriptorProto[]): string[] {
-    return messages.map((message) =>
-      this.#message(`${visibility(message)}message ${message.name}`, message, scope),
-    )
+    return messages.map((message) => this.#message(`${visibility(message)}message ${message.name}`, message, scope))
   }
 
   #message(head: string, message: pb.DescriptorProto, scope: string): string {
@@ -213,8 +194,7 @@ class ProtoPrinter {
       fields,
       oneofs,
       this.#sorted(message.extensionRange, byStart).map(
-        (each) =>
-          `extensions ${range(each.start, each.end - 1, FIELD_NUMBER_MAX)}${this.#bracketOptions(each)};`,
+        (each) => `extensions ${range(each.start, each.end - 1, FIELD_NUMBER_MAX)}${this.#bracketOptions(each)};`,
       ),
       ...this.#declarations(siblings, message),
     ])
@@ -223,8 +203,7 @@ class ProtoPrinter {
   #field(field: Field, siblings: Siblings): string {
     const owned = siblings.ownedBy(field)
     const tail = ` = ${field.number}${this.#bracketOptions(field)}`
-    if (owned === undefined)
-      return `${this.#label(field)}${this.#fieldType(field)} ${field.name}${tail};`
+    if (owned === undefined) return `${this.#label(field)}${this.#fieldType(field)} ${field.name}${tail};`
     if (field.type === FieldType.GROUP) {
       return this.#message(`${this.#label(field)}group ${owned.name}${tail}`, owned, siblings.scope)
     }
@@ -234,21 +213,16 @@ class ProtoPrinter {
   #label(field: Field): string {
     if (field.label === Label.REPEATED) return 'repeated '
     if (field.label === Label.REQUIRED) return 'required '
-    const isExplicit =
-      this.#syntax === 'proto2' ? declaredOneof(field) === undefined : field.proto3Optional
+    const isExplicit = this.#syntax === 'proto2' ? declaredOneof(field) === undefined : field.proto3Optional
     return isExplicit ? 'optional ' : ''
   }
 
   #fieldType(field: Field): string {
-    return field.typeName === ''
-      ? FieldType[field.type].toLowerCase()
-      : this.#typeName(field, 'typeName')
+    return field.typeName === '' ? FieldType[field.type].toLowerCase() : this.#typeName(field, 'typeName')
   }
 
   #typeName<Key extends TypeNameKey>(element: Record<Key, string>, key: Key): string {
-    return (
-      (this.#normalize ? undefined : this.#file.writtenNames.get(element)?.[key]) ?? element[key]
-    )
+    return (this.#normalize ? undefined : this.#file.writtenNames.get(element)?.[key]) ?? element[key]
   }
 
   #enum(type: pb.EnumDescriptorProto): string {
@@ -263,11 +237,7 @@ class ProtoPrinter {
     ])
   }
 
-  #reserved(
-    ranges: readonly { start: number; end: number }[],
-    names: readonly string[],
-    max: number,
-  ): string[] {
+  #reserved(ranges: readonly { start: number; end: number }[], names: readonly string[], max: number): string[] {
     return [
       ...this.#sorted(ranges, byStart).map(({ start, end }) => range(start, end, max)),
       ...(this.#normalize ? names.toSorted() : names).map((name) =>
@@ -279,8 +249,7 @@ class ProtoPrinter {
   #service(service: pb.ServiceDescriptorProto): string {
     const methods = this.#sorted(service.method, byName).map((method) => {
       const input = (method.clientStreaming ? 'stream ' : '') + this.#typeName(method, 'inputType')
-      const output =
-        (method.serverStreaming ? 'stream ' : '') + this.#typeName(method, 'outputType')
+      const output = (method.serverStreaming ? 'stream ' : '') + this.#typeName(method, 'outputType')
       const head = `rpc ${method.name} (${input}) returns (${output})`
       const options = this.#optionStatements(method)
       return options.length === 0 ? `${head};` : block(head, [options])
@@ -289,15 +258,11 @@ class ProtoPrinter {
   }
 
   #options(element: object): string[] {
-    const options = (this.#file.options.get(element) ?? []).map(
-      ({ path, value }): [string, string] => [
-        path.join('.'),
-        printOptionValue(value, this.#normalize),
-      ],
-    )
-    const printed = (this.#normalize ? sortedByKey(options) : options).map(
-      ([name, value]) => `${name} = ${value}`,
-    )
+    const options = (this.#file.options.get(element) ?? []).map(({ path, value }): [string, string] => [
+      path.join('.'),
+      printOptionValue(value, this.#normalize),
+    ])
+    const printed = (this.#normalize ? sortedByKey(options) : options).map(([name, value]) => `${name} = ${value}`)
     if (!this.#normalize || !('jsonName' in element)) return printed
     // A descriptor does not say whether the default JSON name was written out.
     const redundant = `json_name = "${defaultJsonName((element as Field).name)}"`

@@ -8,13 +8,9 @@ const IDENTIFIER = /[A-Za-z_]\w*/
 const NUMBER = /(?:0[xX][\da-fA-F]+|(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?[fF]?)(?![\w.])/
 const STRING = /"(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*'/
 const PUNCTUATION = /[-+=;:,.(){}[\]<>]|\/(?!\*)/
-const TOKEN = new RegExp(
-  [IDENTIFIER, NUMBER, STRING, PUNCTUATION].map(({ source }) => source).join('|'),
-  'y',
-)
+const TOKEN = new RegExp([IDENTIFIER, NUMBER, STRING, PUNCTUATION].map(({ source }) => source).join('|'), 'y')
 const INTEGER = /^(?:0[xX][\da-fA-F]{1,32}|0[0-7]{0,32}|[1-9]\d{0,32})$/
-const STRING_PART =
-  /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|(.))|[^\\]+/gsu
+const STRING_PART = /\\(?:([0-7]{1,3})|[xX]([\da-fA-F]{1,2})|u([\da-fA-F]{4})|U([\da-fA-F]{8})|(.))|[^\\]+/gsu
 const ESCAPE_LETTERS = `abfnrtv\\'"?`
 const ESCAPED_CHARS = `\x07\b\f\n\r\t\v\\'"?`
 
@@ -90,9 +86,7 @@ export class ProtoTokens {
     const parts: Buffer[] = []
     while (this.atString) {
       for (const match of this.current.slice(1, -1).matchAll(STRING_PART)) {
-        parts.push(
-          unescaped(match) ?? this.fail(`invalid escape sequence ${quoteExcerpt(match[0])}`),
-        )
+        parts.push(unescaped(match) ?? this.fail(`invalid escape sequence ${quoteExcerpt(match[0])}`))
       }
       this.next()
     }

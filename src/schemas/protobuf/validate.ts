@@ -10,13 +10,7 @@ import { type ProtoFile, protoScopes } from './file.ts'
 import type { ProtoSymbols } from './link.ts'
 
 const IMPLEMENTATION_RANGE = { start: 19_000, end: 20_000 }
-const NOT_MAP_KEYS = [
-  FieldType.FLOAT,
-  FieldType.DOUBLE,
-  FieldType.BYTES,
-  FieldType.MESSAGE,
-  FieldType.ENUM,
-]
+const NOT_MAP_KEYS = [FieldType.FLOAT, FieldType.DOUBLE, FieldType.BYTES, FieldType.MESSAGE, FieldType.ENUM]
 
 type Range = { readonly start: number; readonly end: number }
 
@@ -54,12 +48,8 @@ export function validateProtoFile(file: ProtoFile, symbols: ProtoSymbols, lenien
     }
     for (const field of lenient ? [] : extensions) {
       const extended = symbols.get(field.extendee)
-      if (extended?.kind === 'message' && within(field.number, extended.message.extensionRange))
-        continue
-      file.fail(
-        `${quoteExcerpt(field.extendee)} has no extension range with ${field.number}`,
-        field,
-      )
+      if (extended?.kind === 'message' && within(field.number, extended.message.extensionRange)) continue
+      file.fail(`${quoteExcerpt(field.extendee)} has no extension range with ${field.number}`, field)
     }
   }
 }
@@ -68,8 +58,7 @@ function checkEnumNumbers(file: ProtoFile, type: EnumDescriptorProto): void {
   if (file.proto.syntax === 'proto3' && type.value[0]?.number !== 0) {
     file.fail('the first value of a proto3 enum must be 0', type)
   }
-  if (!type.options?.allowAlias)
-    checkNumbersDiffer(file, type.value, '; set option allow_alias = true')
+  if (!type.options?.allowAlias) checkNumbersDiffer(file, type.value, '; set option allow_alias = true')
 }
 
 function checkNumbersDiffer(
@@ -81,10 +70,7 @@ function checkNumbersDiffer(
   for (const member of members) {
     const other = names.get(member.number)
     if (other !== undefined) {
-      file.fail(
-        `the number ${member.number} is already used by ${quoteExcerpt(other)}${advice}`,
-        member,
-      )
+      file.fail(`the number ${member.number} is already used by ${quoteExcerpt(other)}${advice}`, member)
     }
     names.set(member.number, member.name)
   }
@@ -92,12 +78,8 @@ function checkNumbersDiffer(
 
 function checkMapEntry(file: ProtoFile, entry: DescriptorProto): void {
   const [key] = entry.field
-  if (
-    key === undefined ||
-    entry.field.map(({ name, number }) => name + number).join() !== 'key1,value2'
-  ) {
+  if (key === undefined || entry.field.map(({ name, number }) => name + number).join() !== 'key1,value2') {
     return file.fail('a map entry must have the fields key = 1 and value = 2', entry)
   }
-  if (NOT_MAP_KEYS.includes(key.type))
-    file.fail('a map key must be an integer, a bool or a string', key)
+  if (NOT_MAP_KEYS.includes(key.type)) file.fail('a map key must be an integer, a bool or a string', key)
 }

@@ -2,17 +2,9 @@
 
 import { TooComplexError } from '../errors.ts'
 import type { SchemaSource } from '../schema.ts'
-import {
-  type DecodedRecord,
-  objectOfCells,
-  parseRecordJson,
-  type RecordCodec,
-  InvalidRecordError,
-} from './codec.ts'
+import { type DecodedRecord, objectOfCells, parseRecordJson, type RecordCodec, InvalidRecordError } from './codec.ts'
 
-export type RecordResult<T> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: string }
+export type RecordResult<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string }
 
 /** JSON text, or the cells of a CSV row by column name. */
 export type RecordInput = string | ReadonlyMap<string, string>
@@ -27,10 +19,7 @@ export class RecordBatches {
   readonly #codecs = new Map<string, RecordCodec>()
   #characters = 0
 
-  async decode(
-    schema: SchemaSource,
-    payloads: readonly Uint8Array[],
-  ): Promise<RecordResult<DecodedRecord>[]> {
+  async decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<RecordResult<DecodedRecord>[]> {
     const codec = await this.#codec(schema)
     const decode = (payload: Uint8Array): DecodedRecord => {
       const decoded = codec.decode(payload)
@@ -59,9 +48,7 @@ export class RecordBatches {
         ? parseRecordJson(input)
         : objectOfCells(input, (name) => codec.fieldKinds(name, message))
     // The copy keeps a pooled buffer from being cloned whole.
-    return inputs.map((input) =>
-      attempt(() => new Uint8Array(codec.encode(valueOf(input), message))),
-    )
+    return inputs.map((input) => attempt(() => new Uint8Array(codec.encode(valueOf(input), message))))
   }
 
   async #codec(schema: SchemaSource): Promise<RecordCodec> {
@@ -94,8 +81,7 @@ function attempt<T>(work: () => T): RecordResult<T> {
   try {
     return { ok: true, value: work() }
   } catch (error) {
-    if (error instanceof TooComplexError)
-      return { ok: false, error: `the record is too complex: ${error.message}` }
+    if (error instanceof TooComplexError) return { ok: false, error: `the record is too complex: ${error.message}` }
     if (error instanceof InvalidRecordError) return { ok: false, error: error.message }
     throw error
   }

@@ -1,12 +1,6 @@
 // What each format's record codec implements, and what the codecs share.
 
-import {
-  type ExactJson,
-  ExactNumber,
-  ExactObject,
-  isJsonNumberText,
-  parseExactJson,
-} from '../exact-json.ts'
+import { type ExactJson, ExactNumber, ExactObject, isJsonNumberText, parseExactJson } from '../exact-json.ts'
 import { InvalidSchemaError } from '../errors.ts'
 
 export interface DecodedRecord {
@@ -63,18 +57,14 @@ export function objectOfCells(
   for (const [name, text] of cells) {
     const kinds = kindsOf(name) ?? ['string']
     const trimmed = text.trim()
-    const opens = (kind: JsonKind, bracket: string): boolean =>
-      kinds.includes(kind) && trimmed.startsWith(bracket)
+    const opens = (kind: JsonKind, bracket: string): boolean => kinds.includes(kind) && trimmed.startsWith(bracket)
     if (text === '') {
       // Otherwise the field is left out and takes its default.
       if (kinds.includes('null')) object.set(name, null)
       else if (kinds.includes('string') && !kinds.includes('number')) object.set(name, '')
-    } else if (kinds.includes('number') && isJsonNumberText(trimmed))
-      object.set(name, new ExactNumber(trimmed))
-    else if (kinds.includes('boolean') && /^(true|false)$/i.test(trimmed))
-      object.set(name, /^t/i.test(trimmed))
-    else if (opens('object', '{') || opens('array', '['))
-      object.set(name, parseRecordJson(text, name))
+    } else if (kinds.includes('number') && isJsonNumberText(trimmed)) object.set(name, new ExactNumber(trimmed))
+    else if (kinds.includes('boolean') && /^(true|false)$/i.test(trimmed)) object.set(name, /^t/i.test(trimmed))
+    else if (opens('object', '{') || opens('array', '[')) object.set(name, parseRecordJson(text, name))
     else object.set(name, text)
   }
   return object

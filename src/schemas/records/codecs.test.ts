@@ -35,8 +35,7 @@ async function encode(schema: SchemaSource, input: RecordInput, message?: string
   return Buffer.from(result.value)
 }
 
-const roundTrip = async (schema: SchemaSource, input: RecordInput) =>
-  decode(schema, await encode(schema, input))
+const roundTrip = async (schema: SchemaSource, input: RecordInput) => decode(schema, await encode(schema, input))
 
 describe('framing', () => {
   it('reads an id before the payload, and a GUID with message indexes in a header', () => {
@@ -46,8 +45,7 @@ describe('framing', () => {
     const header = Buffer.from(`01${'00112233445566778899aabbccddeeff'}0202`, 'hex')
     assert.deepEqual(readSchemaId(framed, header), { guid: '00112233-4455-6677-8899-aabbccddeeff' })
     assert.deepEqual([...framedPayload(Uint8Array.of(9), header)], [2, 2, 9])
-    for (const text of ['', '\0\0\0\0', '{"a":1}'])
-      assert.equal(readSchemaId(Buffer.from(text)), undefined)
+    for (const text of ['', '\0\0\0\0', '{"a":1}']) assert.equal(readSchemaId(Buffer.from(text)), undefined)
   })
 })
 
@@ -62,31 +60,15 @@ describe('Avro records', () => {
       ['f', 'boolean'],
       ['g', ['int', 'long']],
     )
-    const value = {
-      a: 'é',
-      b: [{ é: -(2 ** 40) }, {}],
-      c: 'Y',
-      d: 0.1,
-      e: -1e300,
-      f: true,
-      g: { long: 5 },
-    }
+    const value = { a: 'é', b: [{ é: -(2 ** 40) }, {}], c: 'Y', d: 0.1, e: -1e300, f: true, g: { long: 5 } }
     const bytes = avsc.Type.forSchema(schema as avsc.Schema).toBuffer(value)
     assert.equal(await decode(source('AVRO', schema), bytes), JSON.stringify(value))
     assert.deepEqual(await encode(source('AVRO', schema), JSON.stringify(value)), bytes)
-    assert.deepEqual(
-      await encode(source('AVRO', schema), JSON.stringify({ ...value, a: { string: 'é' } })),
-      bytes,
-    )
+    assert.deepEqual(await encode(source('AVRO', schema), JSON.stringify({ ...value, a: { string: 'é' } })), bytes)
   })
 
   it('keeps 64 bits and prints logical types', async () => {
-    const logical = (type: string, logicalType: string, more = {}) => ({
-      type,
-      logicalType,
-      name: 'F',
-      ...more,
-    })
+    const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, name: 'F', ...more })
     const cases: [unknown, string, string][] = [
       ['"long"', 'ffffffffffffffffff01', '-9223372036854775808'],
       ['"bytes"', 'ff41', '"ÿA"'],
@@ -97,18 +79,10 @@ describe('Avro records', () => {
       [logical('long', 'local-timestamp-nanos'), '02', '"1970-01-01T00:00:00.000000001"'],
       [['null', logical('bytes', 'decimal', { precision: 4, scale: 2 })], '02040080', '"1.28"'],
       [logical('fixed', 'decimal', { size: 2, precision: 4, scale: 2 }), 'fffb', '"-0.05"'],
-      [
-        logical('fixed', 'uuid', { size: 16 }),
-        'ab'.repeat(16),
-        '"abababab-abab-abab-abab-abababababab"',
-      ],
+      [logical('fixed', 'uuid', { size: 16 }), 'ab'.repeat(16), '"abababab-abab-abab-abab-abababababab"'],
       [logical('fixed', 'duration', { size: 12 }), '010000000200000003000000', '"P1M2DT0.003S"'],
       [['double', 'string'], '00000000000000f07f', '{"double":"Infinity"}'],
-      [
-        recordOf(['__proto__', { type: 'map', values: 'int' }]),
-        '0202610200',
-        '{"__proto__":{"a":1}}',
-      ],
+      [recordOf(['__proto__', { type: 'map', values: 'int' }]), '0202610200', '{"__proto__":{"a":1}}'],
     ]
     for (const [schema, hex, json] of cases) {
       assert.equal(await decode(source('AVRO', schema), Buffer.from(hex, 'hex')), json)
@@ -117,11 +91,7 @@ describe('Avro records', () => {
   })
 
   it('agrees with Date on the calendar', () => {
-    for (
-      let ms = Date.parse('0001-01-01T00:00Z');
-      ms < Date.parse('9999-12-31');
-      ms += 99_999_999_999
-    ) {
+    for (let ms = Date.parse('0001-01-01T00:00Z'); ms < Date.parse('9999-12-31'); ms += 99_999_999_999) {
       const text = new Date(ms).toISOString()
       assert.equal(printIsoTimestamp(BigInt(ms), 3, true), text)
       assert.equal(parseIsoTimestamp(text, 3, true), BigInt(ms))
@@ -138,8 +108,7 @@ describe('Avro records', () => {
       [recordOf(['a', 'R']), Buffer.alloc(0), /nested more than 100/],
       ['"int"', Buffer.of(0, 0), /1 bytes follow/],
     ]
-    for (const [schema, bytes, error] of cases)
-      assert.match((await decode(source('AVRO', schema), bytes)) ?? '', error)
+    for (const [schema, bytes, error] of cases) assert.match((await decode(source('AVRO', schema), bytes)) ?? '', error)
   })
 
   it('coerces CSV cells, fills in defaults, and names the field at fault', async () => {
@@ -149,23 +118,14 @@ describe('Avro records', () => {
       ['ok', ['null', 'boolean']],
       ['tags', { type: 'array', items: 'int' }],
     )
-    const schema = source('AVRO', {
-      ...record,
-      fields: [...record.fields, { name: 'n', type: 'int', default: 7 }],
-    })
+    const schema = source('AVRO', { ...record, fields: [...record.fields, { name: 'n', type: 'int', default: 7 }] })
     const row = { id: '9007199254740993', zip: '01234', ok: 'TRUE', tags: '[1]', n: '' }
     assert.equal(
       await roundTrip(schema, cells(row)),
       '{"id":9007199254740993,"zip":"01234","ok":true,"tags":[1],"n":7}',
     )
-    await assert.rejects(
-      encode(schema, cells({ ...row, tags: '[1,2147483648]' })),
-      /field tags\[1\]: expected int/,
-    )
-    await assert.rejects(
-      encode(schema, cells({ ...row, ok: 'maybe' })),
-      /field ok: expected null or boolean/,
-    )
+    await assert.rejects(encode(schema, cells({ ...row, tags: '[1,2147483648]' })), /field tags\[1\]: expected int/)
+    await assert.rejects(encode(schema, cells({ ...row, ok: 'maybe' })), /field ok: expected null or boolean/)
     await assert.rejects(encode(schema, cells({ ...row, typo: '' })), /no field "typo"/)
     await assert.rejects(encode(schema, '{"id":1}'), /field zip: the field is missing/)
   })
@@ -182,16 +142,10 @@ describe('Protobuf records', () => {
       Buffer.of(0),
       type.encode(type.fromObject({ bigId: '18446744073709551615', zip: '1' })).finish(),
     ])
-    assert.equal(
-      await decode(schema, bytes),
-      '{"big_id":"18446744073709551615","ok":false,"zip":"1"}',
-    )
+    assert.equal(await decode(schema, bytes), '{"big_id":"18446744073709551615","ok":false,"zip":"1"}')
     assert.deepEqual(await encode(schema, '{"big_id":18446744073709551615,"zip":"1"}'), bytes)
     assert.deepEqual(
-      await encode(
-        schema,
-        cells({ big_id: '18446744073709551615', ok: 'false', zip: '1', next: '' }),
-      ),
+      await encode(schema, cells({ big_id: '18446744073709551615', ok: 'false', zip: '1', next: '' })),
       bytes,
     )
     await assert.rejects(encode(schema, cells({ ok: 'maybe' })), /p\.A\.ok/)
@@ -205,10 +159,7 @@ describe('Protobuf records', () => {
       assert.equal(await decode(events, Buffer.of(4, 0, 0, 8, 1)), '{"x":1}')
       assert.equal(await decode(events, Buffer.of(4, 0, 2, 8, 1)), '{"y":1}')
     }
-    const distinct = source(
-      'PROTOBUF',
-      `message E { map<bool, bool> m = 1; ${nested.replace('y = 1', 'y = 2')} }`,
-    )
+    const distinct = source('PROTOBUF', `message E { map<bool, bool> m = 1; ${nested.replace('y = 1', 'y = 2')} }`)
     assert.equal(await decode(distinct, Buffer.of(4, 0, 2, 8, 1)), '{"x":1}', "protoc's count")
     const grouped = source('PROTOBUF', 'message E { optional group G = 1 {} }')
     await assert.rejects(encode(grouped, '{}', 'E.G'), /is a group/)
@@ -218,9 +169,7 @@ describe('Protobuf records', () => {
     const read = async (before: string, y: number, ...payload: number[]) => {
       const text = `message E { map<bool, bool> m = 1; ${before}
         message X { optional int32 x = 1; } message Y { optional int32 y = ${y}; } }`
-      const [result] = valueOf(
-        await codecs.decode(source('PROTOBUF', text), [Buffer.from(payload)]),
-      )
+      const [result] = valueOf(await codecs.decode(source('PROTOBUF', text), [Buffer.from(payload)]))
       assert.ok(result?.ok)
       return result.value
     }
@@ -235,14 +184,10 @@ describe('Protobuf records', () => {
 
   it('names nested messages by their indexes', async () => {
     assert.deepEqual([...(await encode(schema, '{"n":1}', 'B.C'))], [4, 2, 0, 8, 1])
-    for (const index of [2, 0])
-      assert.equal(await decode(schema, Buffer.of(4, 2, index, 8, 1)), '{"n":1}')
+    for (const index of [2, 0]) assert.equal(await decode(schema, Buffer.of(4, 2, index, 8, 1)), '{"n":1}')
     assert.equal(await decode(schema, Buffer.of(2, 4)), 'the schema has no message at index 2')
     await assert.rejects(encode(schema, '{}', 'Z'), /no message "Z"; it has A, B/)
-    assert.equal(
-      await decode(schema, await encode(schema, '{"m":{"__proto__":1}}', 'B')),
-      '{"m":{"__proto__":1}}',
-    )
+    assert.equal(await decode(schema, await encode(schema, '{"m":{"__proto__":1}}', 'B')), '{"m":{"__proto__":1}}')
   })
 })
 
@@ -251,11 +196,7 @@ describe('JSON Schema records', () => {
     const properties = { id: { $ref: 'id.json' }, zip: { type: 'string' } }
     const references = [{ name: 'id.json', text: '{"type":"integer"}' }]
     const schema = {
-      ...source('JSON', {
-        $id: 'https://example.com/a.json',
-        properties,
-        additionalProperties: false,
-      }),
+      ...source('JSON', { $id: 'https://example.com/a.json', properties, additionalProperties: false }),
       references,
     }
     assert.equal(

@@ -11,10 +11,7 @@ import type { DecodedRecord } from './codec.ts'
  */
 export interface RecordCodecs {
   /** `payloads` come from `framedPayload`. After about 4 MB of JSON the results end early: pass the other payloads again. */
-  decode(
-    schema: SchemaSource,
-    payloads: readonly Uint8Array[],
-  ): Promise<SchemaResult<RecordResult<DecodedRecord>[]>>
+  decode(schema: SchemaSource, payloads: readonly Uint8Array[]): Promise<SchemaResult<RecordResult<DecodedRecord>[]>>
   /** The results go to `frameWithSchemaId`. `message` names a Protobuf message; the default is the schema's first. */
   encode(
     schema: SchemaSource,
@@ -35,9 +32,7 @@ export function recordCodecs(env: SchemaEnv): RecordCodecs {
       return worker.run({ job: 'decode', schema, payloads }, schema, size)
     },
     encode(schema, inputs, message) {
-      const texts = inputs.flatMap((input) =>
-        typeof input === 'string' ? input : [...input.values()],
-      )
+      const texts = inputs.flatMap((input) => (typeof input === 'string' ? input : [...input.values()]))
       const size = texts.reduce((sum, { length }) => sum + length, schemaCharacters(schema))
       return worker.run({ job: 'encode', schema, inputs, message }, schema, size)
     },

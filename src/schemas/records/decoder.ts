@@ -56,13 +56,9 @@ const JOB_BYTES_MAX = 1024 * 1024
 /** One call stops once it has produced this much JSON. */
 const CALL_CHARACTERS_MAX = 16 * 1024 * 1024
 
-const HEADER_NAMES = {
-  key: Buffer.from(SCHEMA_ID_HEADERS.key),
-  value: Buffer.from(SCHEMA_ID_HEADERS.value),
-}
+const HEADER_NAMES = { key: Buffer.from(SCHEMA_ID_HEADERS.key), value: Buffer.from(SCHEMA_ID_HEADERS.value) }
 
-export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean =>
-  HEADER_NAMES[part].equals(name)
+export const isSchemaIdHeader = (name: Uint8Array, part: RecordPart): boolean => HEADER_NAMES[part].equals(name)
 
 export const schemaIdText = (schemaId: FramedSchemaId): string =>
   'id' in schemaId ? `id ${schemaId.id}` : `GUID ${schemaId.guid}`
@@ -80,19 +76,14 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
    * Returns results for the first records, at least one: it stops early at a limit on output, and at `untilMs` on the monotonic clock.
    * Rejects if `resolve` does.
    */
-  async decode(
-    topic: string,
-    records: readonly FramedRecord[],
-    untilMs = Infinity,
-  ): Promise<DecodedParts<Schema>[]> {
+  async decode(topic: string, records: readonly FramedRecord[], untilMs = Infinity): Promise<DecodedParts<Schema>[]> {
     const results = records.map((): DecodedParts<Schema> => ({}))
     let end = records.length
     let characters = 0
     for (const group of this.#groupsOf(records)) {
       const { indexes, payloads, part, schemaId } = group
       for (let at = 0; at < indexes.length && indexes[at]! < end;) {
-        const isOver =
-          characters >= CALL_CHARACTERS_MAX || this.#options.clock.monotonicMs() >= untilMs
+        const isOver = characters >= CALL_CHARACTERS_MAX || this.#options.clock.monotonicMs() >= untilMs
         if (isOver && indexes[at]! > 0) {
           end = indexes[at]!
           break
@@ -157,10 +148,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
     const cached = this.#schemas.get(name)
     if (cached !== undefined && clock.monotonicMs() < cached.untilMs) return cached.found
     const found = await resolve(schemaId, subject)
-    if (
-      this.#schemas.size >= CACHED_SCHEMAS_MAX ||
-      this.#cachedCharacters > CACHED_CHARACTERS_MAX
-    ) {
+    if (this.#schemas.size >= CACHED_SCHEMAS_MAX || this.#cachedCharacters > CACHED_CHARACTERS_MAX) {
       this.#schemas.clear()
       this.#cachedCharacters = 0
     }
@@ -173,8 +161,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
 }
 
 /** Whether the key or value names a schema, as far as its bytes tell. */
-export const isFramed = (record: FramedRecord, part: RecordPart): boolean =>
-  frameOf(record, part) !== undefined
+export const isFramed = (record: FramedRecord, part: RecordPart): boolean => frameOf(record, part) !== undefined
 
 function frameOf(
   record: FramedRecord,

@@ -11,10 +11,7 @@ const GUID_FRAME_BYTES = 17
 export type FramedSchemaId = { readonly id: number } | { readonly guid: string }
 
 /** The schema that a key or value names, if any. `header` is the value of its last schema id header, which takes precedence. */
-export function readSchemaId(
-  bytes: Uint8Array,
-  header?: Uint8Array | null,
-): FramedSchemaId | undefined {
+export function readSchemaId(bytes: Uint8Array, header?: Uint8Array | null): FramedSchemaId | undefined {
   const frame = header ?? bytes
   if (frame[0] === MAGIC_ID && frame.length >= ID_FRAME_BYTES) {
     return { id: new DataView(frame.buffer, frame.byteOffset).getInt32(1) }

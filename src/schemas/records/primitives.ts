@@ -1,10 +1,6 @@
 // Decodes the keys and values for which the user named a primitive format. They are not looked up in the registry.
 
-import {
-  decodePrimitive,
-  type PrimitiveFormat,
-  type PrimitivePart,
-} from '../../base/primitive-formats.ts'
+import { decodePrimitive, type PrimitiveFormat, type PrimitivePart } from '../../base/primitive-formats.ts'
 import type { FramedRecord, RecordPart } from './decoder.ts'
 
 export const RECORD_PARTS: readonly RecordPart[] = ['key', 'value']

@@ -68,8 +68,7 @@ export class SchemaFuzzer {
   }
 
   #schema<T>(format: SchemaFormat<T>, original: SchemaSource, text: string): void {
-    const parse = (each: string, lenient = false): T =>
-      format.parse({ ...original, text: each }, { lenient })
+    const parse = (each: string, lenient = false): T => format.parse({ ...original, text: each }, { lenient })
     const compare = (reader: T, writer: T) =>
       orRefused(() => format.differences({ reader, writer, policy: undefined }), TooComplexError)
     const imported = orRefused(() => parse(text, true), InvalidSchemaError)
@@ -102,10 +101,7 @@ export class SchemaFuzzer {
 
 const parseSorted = (json: string): string => printExactJson(parseExactJson(json), true)
 
-function orRefused<T>(
-  work: () => T,
-  ...expected: (new (message: string) => Error)[]
-): T | undefined {
+function orRefused<T>(work: () => T, ...expected: (new (message: string) => Error)[]): T | undefined {
   try {
     return work()
   } catch (error) {
@@ -114,16 +110,14 @@ function orRefused<T>(
   }
 }
 
-const classOf = (token: string): number =>
-  [/^"/, /^\d/, /^\w/].findIndex((start) => start.test(token))
+const classOf = (token: string): number => [/^"/, /^\d/, /^\w/].findIndex((start) => start.test(token))
 
 /** Deletes, replaces or inserts a few tokens. */
 function damage(text: string, random: Prng): string {
   const tokens = text.match(/"[^"\\\n]*"|\w+|[^]/g) ?? []
   for (let i = random.below(2); i >= 0; i--) {
     const words = [...tokens.keys()].filter((index) => /\w/.test(tokens[index] ?? ''))
-    const at =
-      words.length > 0 && random.below(3) > 0 ? random.pick(words) : random.below(tokens.length)
+    const at = words.length > 0 && random.below(3) > 0 ? random.pick(words) : random.below(tokens.length)
     const alike = tokens.filter((token) => classOf(token) === classOf(tokens[at] ?? ''))
     tokens.splice(
       at,

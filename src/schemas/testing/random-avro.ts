@@ -101,9 +101,7 @@ class Generator {
         member.name = `f${this.#serial++}`
         return
       case 5:
-        return void member.aliases.push(
-          random.pick(members.filter((m) => m !== member).concat(this.#member(4))).name,
-        )
+        return void member.aliases.push(random.pick(members.filter((m) => m !== member).concat(this.#member(4))).name)
       default:
         members.reverse()
     }
@@ -133,12 +131,8 @@ function reachable(root: Shape): Shape[] {
 
 /** Without nested unions and duplicates, which Avro forbids. */
 function branchesOf(union: Shape): Shape[] {
-  const flat = union.members.flatMap(({ shape }) =>
-    shape.kind === 'union' ? branchesOf(shape) : shape,
-  )
-  const named = flat.map(
-    (shape) => [NAMED.includes(shape.kind) ? fullName(shape) : shape.kind, shape] as const,
-  )
+  const flat = union.members.flatMap(({ shape }) => (shape.kind === 'union' ? branchesOf(shape) : shape))
+  const named = flat.map((shape) => [NAMED.includes(shape.kind) ? fullName(shape) : shape.kind, shape] as const)
   return [...new Map(named).values()]
 }
 

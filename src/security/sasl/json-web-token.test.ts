@@ -7,16 +7,12 @@ import { TokenKeySet, type TokenRules } from './json-web-token.ts'
 
 const NOW_MS = 1_800_000_000_000
 const RULES: TokenRules = { issuer: '', audiences: [], nameClaim: 'sub', skewMs: 30_000 }
-const keySet = (...keys: readonly unknown[]) =>
-  new TokenKeySet(new TextEncoder().encode(JSON.stringify({ keys })))
+const keySet = (...keys: readonly unknown[]) => new TokenKeySet(new TextEncoder().encode(JSON.stringify({ keys })))
 const base64 = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
 
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })
 const curve = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-const published = (key: KeyObject, kid: string): object => ({
-  ...key.export({ format: 'jwk' }),
-  kid,
-})
+const published = (key: KeyObject, kid: string): object => ({ ...key.export({ format: 'jwk' }), kid })
 const KEYS = keySet(published(rsa.publicKey, 'r'), published(curve.publicKey, 'e'))
 
 function signed(header: object, claims: object, key: KeyObject, hash = 'sha256'): string {
@@ -89,10 +85,7 @@ test('no token chooses how it is checked, and none gets through with a change', 
 })
 
 test('PS256, ES512 and EdDSA are accepted', async () => {
-  const [p521, ed] = [
-    generateKeyPairSync('ec', { namedCurve: 'P-521' }),
-    generateKeyPairSync('ed25519'),
-  ]
+  const [p521, ed] = [generateKeyPairSync('ec', { namedCurve: 'P-521' }), generateKeyPairSync('ed25519')]
   const pss = { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 }
   for (const [alg, pair, hash, options] of [
     ['PS256', rsa, 'sha256', pss],
@@ -115,13 +108,7 @@ test('a key set is read as RFC 7517 says', async () => {
   const accepts = async (...keys: readonly unknown[]): Promise<boolean> =>
     (await keySet(...keys).verify(ofRsa(), RULES, NOW_MS)).ok
   const key = published(rsa.publicKey, 'r')
-  const unusable = [
-    null,
-    5,
-    { kty: 'RSA', kid: 'r' },
-    { kty: { toString: 1 } },
-    { kty: 'oct', k: 'AAAA' },
-  ]
+  const unusable = [null, 5, { kty: 'RSA', kid: 'r' }, { kty: { toString: 1 } }, { kty: 'oct', k: 'AAAA' }]
   assert.equal(await accepts(...unusable, published(curve.publicKey, 'r'), key), true)
   assert.equal(await accepts(...unusable), false)
   assert.equal(await accepts({ ...key, kid: undefined }), true)
@@ -142,9 +129,7 @@ test('what a token says may be any JSON', async () => {
 
 test('the message of RFC 7628 with its token', () => {
   const read = (text: string) => readBearerToken(new TextEncoder().encode(text))
-  assert.deepEqual(read('n,,\u0001auth=Bearer a.b-c_d\u0001\u0001'), {
-    ...{ authorizationId: '', token: 'a.b-c_d' },
-  })
+  assert.deepEqual(read('n,,\u0001auth=Bearer a.b-c_d\u0001\u0001'), { ...{ authorizationId: '', token: 'a.b-c_d' } })
   const whole = 'n,a=me,\u0001host=x\u0001port=1\u0001auth=bearer t\u0001key=value\u0001\u0001'
   assert.deepEqual(read(whole), { authorizationId: 'me', token: 't' })
   for (const text of [

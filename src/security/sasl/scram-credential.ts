@@ -92,10 +92,7 @@ export function saltOf(random: Uint8Array): Uint8Array {
 }
 
 /** For each mechanism, what a password that is new becomes, with a salt of its own. */
-export function saltedForAll(
-  password: string,
-  random: (bytes: number) => Uint8Array,
-): readonly SaltedPassword[] {
+export function saltedForAll(password: string, random: (bytes: number) => Uint8Array): readonly SaltedPassword[] {
   return (Object.keys(SCRAM_MECHANISMS) as ScramMechanism[]).map((mechanism) => {
     const options = { salt: saltOf(random(SALT_BYTES)), iterations: SCRAM_ITERATIONS.min }
     return { mechanism, ...options, saltedPassword: saltPassword(mechanism, password, options) }
@@ -106,11 +103,7 @@ export function saltedForAll(
  * For a name that no user has: a credential that no password fits, always the same one for the name as long as the secret `seed` is the
  * same. Who logs in so can't tell it from a wrong password.
  */
-export function decoyOf(
-  mechanism: ScramMechanism,
-  seed: Uint8Array,
-  user: string,
-): ScramCredential {
+export function decoyOf(mechanism: ScramMechanism, seed: Uint8Array, user: string): ScramCredential {
   const part = (what: string): Uint8Array => hmac(mechanism, seed, `${mechanism} ${what} ${user}`)
   return {
     salt: saltOf(part('salt')),

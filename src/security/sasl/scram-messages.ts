@@ -33,9 +33,7 @@ const BASE64 = '(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?'
 /** Unknown ones are passed over; a mandatory one (`m=`) stands before the name, where it matches nothing. */
 const EXTENSIONS = '(?:,[A-Za-z]+=[^,\\0]+)*'
 
-const clientFirstForm = new RegExp(
-  `^([ny],(?:a=(${NAME}))?,)(n=(${NAME}),r=(${NONCE})(${EXTENSIONS}))$`,
-)
+const clientFirstForm = new RegExp(`^([ny],(?:a=(${NAME}))?,)(n=(${NAME}),r=(${NONCE})(${EXTENSIONS}))$`)
 const serverFirstForm = new RegExp(`^r=(${NONCE}),s=(${BASE64}),i=([1-9][0-9]{0,8})${EXTENSIONS}$`)
 const clientFinalForm = new RegExp(`^(c=(${BASE64}),r=(${NONCE})${EXTENSIONS}),p=(${BASE64})$`)
 const serverFinalForm = new RegExp(`^v=(${BASE64})${EXTENSIONS}$`)
@@ -43,15 +41,13 @@ const serverFinalForm = new RegExp(`^v=(${BASE64})${EXTENSIONS}$`)
 const escaped = (name: string): string => name.replaceAll('=', '=3D').replaceAll(',', '=2C')
 const unescaped = (name: string): string => name.replaceAll('=2C', ',').replaceAll('=3D', '=')
 const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'))
-export const toBase64 = (bytes: Uint8Array | string): string =>
-  Buffer.from(bytes).toString('base64')
+export const toBase64 = (bytes: Uint8Array | string): string => Buffer.from(bytes).toString('base64')
 
 /** Each reader gives undefined for what is no such message. */
 export function readClientFirst(text: string): ClientFirst | undefined {
   const match = clientFirstForm.exec(text)
   if (match === null) return undefined
-  const [, gs2Header = '', authorizationId = '', bare = '', user = '', nonce = '', more = ''] =
-    match
+  const [, gs2Header = '', authorizationId = '', bare = '', user = '', nonce = '', more = ''] = match
   return {
     ...{ gs2Header, bare, nonce },
     authorizationId: unescaped(authorizationId),

@@ -88,13 +88,10 @@ export class ScramServer {
     }
     const signed = `${first.bare},${answered},${last.withoutProof}`
     const signature = hmac(mechanism, credential.storedKey, signed)
-    if (last.proof.byteLength !== signature.byteLength)
-      return refused('the SCRAM proof has the wrong length')
+    if (last.proof.byteLength !== signature.byteLength) return refused('the SCRAM proof has the wrong length')
     const clientKey = signature.map((byte, i) => byte ^ last.proof[i]!)
     if (!equalMacs(hash(mechanism, clientKey), credential.storedKey)) {
-      return refused(
-        first.isToken ? WRONG_TOKEN : 'there is no such user, or the password is wrong',
-      )
+      return refused(first.isToken ? WRONG_TOKEN : 'there is no such user, or the password is wrong')
     }
     const proof = hmac(mechanism, credential.serverKey, signed)
     const { user, isToken } = first

@@ -31,11 +31,7 @@ test('both sides say what RFC 7677 has', () => {
   const nonce = 'rOprNGfwEbeRWgbNEkqO'
   const client = new ScramClient({ mechanism, user: 'user', password: 'pencil', nonce })
   const credential = made(mechanism, 'pencil', fromBase64('W22ZaJ0SNY7soEsUEjb6gQ=='))
-  const server = new ScramServer({
-    mechanism,
-    nonce: '%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0',
-    credentialOf: () => credential,
-  })
+  const server = new ScramServer({ mechanism, nonce: '%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0', credentialOf: () => credential })
   assert.equal(client.begin(), 'n,,n=user,r=rOprNGfwEbeRWgbNEkqO')
   const first = server.step(client.begin())
   assert.deepEqual(first, {
@@ -73,11 +69,7 @@ function logIn(
   change: (text: string, message: number) => string = (text) => text,
 ): string | undefined {
   const ours = new ScramClient({ mechanism, ...client, nonce: 'abc' })
-  const server = new ScramServer({
-    mechanism,
-    nonce: 'def',
-    credentialOf: ({ user }) => known(user),
-  })
+  const server = new ScramServer({ mechanism, nonce: 'def', credentialOf: ({ user }) => known(user) })
   const first = server.step(change(ours.begin(), 0))
   if (first.kind !== 'goes-on') return undefined
   const last = server.step(change(ours.prove(first.text), 1))
@@ -169,8 +161,7 @@ test('a name that nobody has looks like one with another password, every time', 
 })
 
 test('a client believes no server that does not know it, or keeps it busy', () => {
-  const client = () =>
-    new ScramClient({ mechanism: 'SCRAM-SHA-256', user: 'a', password: 'b', nonce: 'abc' })
+  const client = () => new ScramClient({ mechanism: 'SCRAM-SHA-256', user: 'a', password: 'b', nonce: 'abc' })
   assert.throws(() => client().prove('r=other,s=AAAA,i=4096'), /wrong nonce/)
   assert.throws(() => client().prove('r=abc,s=AAAA,i=4096'), /wrong nonce/)
   assert.throws(() => client().prove('r=abcd,s=AAAA,i=999999999'), /too many/)
@@ -185,14 +176,7 @@ test('a client believes no server that does not know it, or keeps it busy', () =
 test('what is no message of SCRAM is told from what is', () => {
   assert.equal(readClientFirst('n,a=b,n=b,r=x')?.authorizationId, 'b')
   assert.equal(readClientFirst('y,,n=b,r=x,z=more')?.nonce, 'x')
-  for (const text of [
-    '',
-    'n,,',
-    'p=tls-unique,,n=a,r=x',
-    'n,,m=1,n=a,r=x',
-    'n,,n=a=b,r=x',
-    'n,,n=,r=x',
-  ]) {
+  for (const text of ['', 'n,,', 'p=tls-unique,,n=a,r=x', 'n,,m=1,n=a,r=x', 'n,,n=a=b,r=x', 'n,,n=,r=x']) {
     assert.equal(readClientFirst(text), undefined, text)
   }
   for (const text of ['r=x,s=AAAA,i=0', 'r=x,s=A,i=4096', 'r=x,s=AAAA,i=1e9']) {

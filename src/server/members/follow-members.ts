@@ -34,8 +34,5 @@ export function followMembers(
 function addressOf(text: string | null): NetAddress | undefined {
   if (text === null) return undefined
   const colon = text.lastIndexOf(':')
-  return {
-    host: text.slice(0, colon).replace(/^\[(.*)\]$/, '$1'),
-    port: Number(text.slice(colon + 1)),
-  }
+  return { host: text.slice(0, colon).replace(/^\[(.*)\]$/, '$1'), port: Number(text.slice(colon + 1)) }
 }

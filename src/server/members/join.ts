@@ -6,16 +6,8 @@ import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { type MemberFile, writeMemberFile } from '../../cluster/membership/member-file.ts'
 import { isSameAddress } from '../../cluster/membership/member-list.ts'
-import {
-  callMember,
-  type JoinRequest,
-  type MemberResponse,
-} from '../../cluster/membership/member-messages.ts'
-import {
-  type DialContext,
-  dialMember,
-  HandshakeError,
-} from '../../cluster/transport/client-lane.ts'
+import { callMember, type JoinRequest, type MemberResponse } from '../../cluster/membership/member-messages.ts'
+import { type DialContext, dialMember, HandshakeError } from '../../cluster/transport/client-lane.ts'
 import { type Encryption, transportEncryption } from '../../cluster/transport/encryption.ts'
 import { NONCE_BYTES } from '../../cluster/transport/handshake-messages.ts'
 import { reachFaultOf, unreachedText } from '../../cluster/transport/unreached.ts'
@@ -55,17 +47,12 @@ const NOT_RAFT =
 const OTHER_SECRET = "the cluster secrets differ; give this node a copy of the members' secret file"
 
 /** Resolves when the member file is durable. Waits as long as no member is reachable. Fails with OptionsError if the node is refused. */
-export async function joinCluster(
-  options: ChronikOptions,
-  cluster: ClusterOptions,
-  parts: JoinParts,
-): Promise<void> {
+export async function joinCluster(options: ChronikOptions, cluster: ClusterOptions, parts: JoinParts): Promise<void> {
   const { env, dataDir, store, file, onWaiting } = parts
   const request = { ...requestOf(options, cluster, file), isEmpty: !isUsed(store) }
   const known = [...(cluster.join ?? []), ...(file?.list.members ?? [])]
   const seeds = known.filter(
-    (seed, i) =>
-      !isSameAddress(seed, request.address) && known.findIndex((s) => isSameAddress(s, seed)) === i,
+    (seed, i) => !isSameAddress(seed, request.address) && known.findIndex((s) => isSameAddress(s, seed)) === i,
   )
   const context = dialContext(cluster, parts)
   const log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
@@ -167,8 +154,7 @@ function handshakeOutcome({ fault, detail }: HandshakeError): Outcome {
     case 'malformed':
       return {
         kind: 'unusable',
-        reason:
-          'it runs a version of Chronik that nodes cannot join; upgrade all nodes of the cluster first',
+        reason: 'it runs a version of Chronik that nodes cannot join; upgrade all nodes of the cluster first',
       }
     case 'other':
       return { kind: 'retry', reason: detail }

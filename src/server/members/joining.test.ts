@@ -17,17 +17,8 @@ const upAt = (cluster: SimCluster, host: number): string =>
 const allSee = (cluster: SimCluster, ids: string): Promise<number> =>
   cluster.until(`all see ${ids}`, () => cluster.up.every((host) => upAt(cluster, host) === ids))
 
-function joining(
-  cluster: SimCluster,
-  host: number,
-  changes: Partial<ClusterOptions> = {},
-): ClusterOptions {
-  return {
-    raft: cluster.raftAddress(host),
-    join: [cluster.raftAddress(1)],
-    secret: SIM_SECRET,
-    ...changes,
-  }
+function joining(cluster: SimCluster, host: number, changes: Partial<ClusterOptions> = {}): ClusterOptions {
+  return { raft: cluster.raftAddress(host), join: [cluster.raftAddress(1)], secret: SIM_SECRET, ...changes }
 }
 
 test('a node joins through any member, holds replicas, and restarts when that member is gone', async () => {
@@ -77,8 +68,7 @@ test('a join that cannot work is refused with the reason, and uses no id', async
     cluster.kill(2)
     return text
   }
-  const via = (changes: Partial<ClusterOptions>) =>
-    refusal({ cluster: joining(cluster, 2, changes) })
+  const via = (changes: Partial<ClusterOptions>) => refusal({ cluster: joining(cluster, 2, changes) })
   assert.match(await via({ secret: 'the secret of another cluster' }), /cluster secrets differ/)
   assert.match(await via({ join: [{ host: 'node-1', port: 9092 }] }), /not the Raft port/)
   assert.match(await via({ join: [cluster.raftAddress(2)] }), /another node than this one/)
@@ -87,10 +77,7 @@ test('a join that cannot work is refused with the reason, and uses no id', async
     await refusal({ listeners: [{ name: 'LAN', host: 'node-2', port: 9092 }] }),
     /has the listener PLAINTEXT, and this node has only LAN/,
   )
-  assert.match(
-    await refusal({ levels: { min: 1, max: Level.MEMBERSHIP - 1 } }),
-    /supports levels 1 to/,
-  )
+  assert.match(await refusal({ levels: { min: 1, max: Level.MEMBERSHIP - 1 } }), /supports levels 1 to/)
   const peers = [1, 2].map((nodeId) => ({ nodeId, ...cluster.raftAddress(nodeId) }))
   const listed = { raft: cluster.raftAddress(2), peers, secret: SIM_SECRET }
   assert.match(await refusal({ nodeId: 2, cluster: listed }), /add a node with --join/)

@@ -51,12 +51,7 @@ export async function identify(
   const nodeId = asNodeId(known ?? asked.nodeId ?? 1)
   const hasGrown = (file?.list.members.length ?? 1) > 1
   const hasOtherMachines = (file?.list.members.length ?? 1) > (asked.shard?.count ?? 1)
-  if (
-    hasOtherMachines &&
-    cluster !== undefined &&
-    cluster.join === undefined &&
-    isSoleFounder(cluster)
-  ) {
+  if (hasOtherMachines && cluster !== undefined && cluster.join === undefined && isSoleFounder(cluster)) {
     env.log.warn(
       'this node would found a new cluster if its data directory were ever empty while the other members are down: ' +
         'add --join with the Raft address of another member',
@@ -67,9 +62,7 @@ export async function identify(
     const { cluster: _unused, ...options } = asked
     return { nodeId, isJoining: false, options: { ...options, nodeId }, file }
   }
-  const raft = cluster && {
-    cluster: { ...cluster, advertisedRaft: raftAddressOf(asked.nodeId, cluster) },
-  }
+  const raft = cluster && { cluster: { ...cluster, advertisedRaft: raftAddressOf(asked.nodeId, cluster) } }
   return { nodeId, isJoining: known === undefined, options: { ...asked, nodeId, ...raft }, file }
 }
 

@@ -5,8 +5,7 @@ import type { Env } from '../../env/env.ts'
 
 const LOCK_FILE = 'lock'
 /** Only Chronik's own entries move: the directory may be the root of a volume. */
-const NODE_DATA =
-  /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
+const NODE_DATA = /^((chronik|replaced|suspect)\.json|damaged\.\d+|checkpoint|journal|logs)([.-]\w+)?$/
 
 /** The member file changes last, so an interrupted call is repeated at the next start. Fails with DiskError. */
 export async function setAside(
@@ -28,14 +27,11 @@ export async function setAside(
     await disk.syncDirectory(dataDir)
     const joining = { ...file, nodeId: null }
     await writeMemberFile(disk, dataDir, joining)
-    log.warn(
-      'this node was removed from its cluster; its data is set aside, and it joins as a new node',
-      {
-        event: 'node',
-        node: file.nodeId,
-        setAside: aside,
-      },
-    )
+    log.warn('this node was removed from its cluster; its data is set aside, and it joins as a new node', {
+      event: 'node',
+      node: file.nodeId,
+      setAside: aside,
+    })
     return joining
   } finally {
     await lock.release()

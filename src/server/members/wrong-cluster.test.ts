@@ -137,10 +137,7 @@ test('a founder with a new address in its own --peers is found', async () => {
   await cluster.pass(500)
   cluster.kill(3)
   const raft = { host: 'node-3', port: 7000 }
-  const peers = cluster.ids.map((nodeId) => ({
-    nodeId,
-    ...(nodeId === 3 ? raft : cluster.raftAddress(nodeId)),
-  }))
+  const peers = cluster.ids.map((nodeId) => ({ nodeId, ...(nodeId === 3 ? raft : cluster.raftAddress(nodeId)) }))
   cluster.options.set(3, { cluster: { raft, peers, secret: SIM_SECRET } })
   await cluster.boot(3)
   assert.deepEqual(cluster.node(3).readiness(), { ready: true })

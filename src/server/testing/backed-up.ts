@@ -115,8 +115,7 @@ export class BackedUp {
   async missing(backup: OpenBackup): Promise<readonly Acknowledged[]> {
     const found = await valuesIn(this.store, backup)
     const wanted = this.acknowledged.filter(
-      ({ topicId, atMs }) =>
-        atMs < backup.upToMs && (this.#deletedMs.get(topicId) ?? Infinity) > backup.atMs,
+      ({ topicId, atMs }) => atMs < backup.upToMs && (this.#deletedMs.get(topicId) ?? Infinity) > backup.atMs,
     )
     return wanted.filter((one) => found.get(placeKey(one))?.get(one.offset) !== one.value)
   }

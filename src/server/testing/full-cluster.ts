@@ -3,12 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { alterConfig } from '../../client/admin-configs.ts'
-import {
-  createTopic,
-  deleteRecordsBefore,
-  deleteTopic,
-  listTopics,
-} from '../../client/admin-topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '../../client/admin-topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer } from '../../client/consumer.ts'
 import { Coordinator } from '../../client/coordinator.ts'
@@ -129,11 +124,7 @@ export class FullCluster {
       return alterConfig(client, { type: 'topic', name: topic }, { 'retention.ms': '1000' })
     }
     if (remedy !== 'trim') return onMachines(remedy)
-    const ends = Array.from({ length: FILL_PARTITIONS }, (_, partition) => ({
-      topic,
-      partition,
-      offset: -1,
-    }))
+    const ends = Array.from({ length: FILL_PARTITIONS }, (_, partition) => ({ topic, partition, offset: -1 }))
     await deleteRecordsBefore(client, ends)
   }
 

@@ -38,9 +38,7 @@ export function linkOptions(env: Env, source: Cluster, destination: Cluster): Pr
     async planTopics(topics) {
       const plans = new Map<string, TopicPlan>()
       for (const { name } of topics) {
-        const own = (await describeConfig(source, { type: 'topic', name })).filter(
-          ({ isDefault }) => !isDefault,
-        )
+        const own = (await describeConfig(source, { type: 'topic', name })).filter(({ isDefault }) => !isDefault)
         plans.set(name, {
           replicationFactor: -1,
           configs: Object.fromEntries(own.map((one) => [one.name, one.value!])),
@@ -67,8 +65,7 @@ export interface LogDump {
   readonly records: readonly DumpedRecord[]
 }
 
-const textOf = (bytes: Uint8Array | null): string | null =>
-  bytes && Buffer.from(bytes).toString().trimEnd()
+const textOf = (bytes: Uint8Array | null): string | null => bytes && Buffer.from(bytes).toString().trimEnd()
 
 async function leaderOf(client: Cluster, place: TopicPartition) {
   await client.refresh([place.topic])
@@ -88,9 +85,7 @@ export function dumpLog(
     const [start, end] = [await offsetAt('beginning'), await offsetAt('end')]
     const records: DumpedRecord[] = []
     for (let next = start; next < end;) {
-      const topics = [
-        { topic, partitions: [{ partition, fetchOffset: next, partitionMaxBytes: 1 << 20 }] },
-      ]
+      const topics = [{ topic, partitions: [{ partition, fetchOffset: next, partitionMaxBytes: 1 << 20 }] }]
       const request = {
         maxWaitMs: 500,
         minBytes: 1,
@@ -98,15 +93,11 @@ export function dumpLog(
         topics,
         forgottenTopicsData: [],
       }
-      const fetched = (await leader.request(fetch, () => request, BY_NAME)).responses[0]!
-        .partitions[0]!
+      const fetched = (await leader.request(fetch, () => request, BY_NAME)).responses[0]!.partitions[0]!
       throwIfError(fetched.errorCode, `dump of ${topic}-${partition}`)
       const bytes = fetched.records ?? new Uint8Array(0)
       if (bytes.length === 0)
-        throw new KafkaError(
-          ErrorCode.OFFSET_NOT_AVAILABLE,
-          `offset ${next} of ${topic}-${partition}`,
-        )
+        throw new KafkaError(ErrorCode.OFFSET_NOT_AVAILABLE, `offset ${next} of ${topic}-${partition}`)
       const filter = new AbortedFilter(fetched.abortedTransactions ?? [])
       for (const at of header.batchesIn(bytes)) {
         next = header.nextOffsetAt(bytes, at)
@@ -114,12 +105,7 @@ export function dumpLog(
         const [crc, isMarker] = [header.crcAt(bytes, at), header.isControlAt(bytes, at)]
         for (const { offset, key, value } of recordsOf(bytes, at)) {
           if (offset < start || offset >= end) continue
-          records.push({
-            offset,
-            crc,
-            key: isMarker ? null : textOf(key),
-            value: isMarker ? 'marker' : textOf(value),
-          })
+          records.push({ offset, crc, key: isMarker ? null : textOf(key), value: isMarker ? 'marker' : textOf(value) })
         }
       }
     }
@@ -135,53 +121,26 @@ export function writeBatch(
   options: BatchOptions = {},
 ): Promise<number> {
   const timestampMs = Math.floor(client.env.clock.nowMs())
-  const batch = values.map((value) => ({
-    key: Buffer.from(value[0]!),
-    value: Buffer.from(value),
-    timestampMs,
-  }))
+  const batch = values.map((value) => ({ key: Buffer.from(value[0]!), value: Buffer.from(value), timestampMs }))
   const topicData = [
-    {
-      name: place.topic,
-      partitionData: [{ index: place.partition, records: buildBatch(batch, options) }],
-    },
+    { name: place.topic, partitionData: [{ index: place.partition, records: buildBatch(batch, options) }] },
   ]
   return retrying(client, { timeoutMs: client.requestTimeoutMs }, async () => {
     const leader = await leaderOf(client, place)
-    const { responses } = await leader.request(
-      produce,
-      () => ({ acks: -1, timeoutMs: 2_000, topicData }),
-      BY_NAME,
-    )
+    const { responses } = await leader.request(produce, () => ({ acks: -1, timeoutMs: 2_000, topicData }), BY_NAME)
     const { errorCode, errorMessage, baseOffset } = responses[0]!.partitionResponses[0]!
     throwIfError(errorCode, 'produce', errorMessage)
     return baseOffset
   })
 }
 
-export function commitAt(
-  client: Cluster,
-  group: string,
-  place: TopicPartition,
-  offset: number,
-): Promise<void> {
+export function commitAt(client: Cluster, group: string, place: TopicPartition, offset: number): Promise<void> {
   const offsets = [{ ...place, offset, metadata: `at ${offset}` }]
-  return commitOffsets(
-    new Coordinator(client, group),
-    group,
-    offsets,
-    NO_MEMBER,
-    client.requestTimeoutMs,
-  )
+  return commitOffsets(new Coordinator(client, group), group, offsets, NO_MEMBER, client.requestTimeoutMs)
 }
 
-export async function committedAt(
-  client: Cluster,
-  group: string,
-  place: TopicPartition,
-): Promise<number | undefined> {
-  return (await fetchCommitted(new Coordinator(client, group), group, [place], TIMEOUT_MS))[0]
-    ?.offset
+export async function committedAt(client: Cluster, group: string, place: TopicPartition): Promise<number | undefined> {
+  return (await fetchCommitted(new Coordinator(client, group), group, [place], TIMEOUT_MS))[0]?.offset
 }
 
 /** Changes what this client receives for one API. */
@@ -190,11 +149,7 @@ export function rewriteResponses<Api extends AnyApi>(
   api: Api,
   rewrite: (response: ResponseOf<Api>, request: RequestOf<Api>) => ResponseOf<Api>,
 ): void {
-  type Request = (
-    asked: Api,
-    build: (version: number) => RequestOf<Api>,
-    options?: object,
-  ) => Promise<ResponseOf<Api>>
+  type Request = (asked: Api, build: (version: number) => RequestOf<Api>, options?: object) => Promise<ResponseOf<Api>>
   const connectionTo = client.connectionTo.bind(client)
   const wrapped = new WeakSet<BrokerConnection>()
   client.connectionTo = async (...args) => {
@@ -228,22 +183,12 @@ export class LinkedClusters {
   }
 
   /** Single nodes by default. */
-  static async start(
-    ofSource: SimClusterOptions = {},
-    ofDestination: SimClusterOptions = {},
-  ): Promise<LinkedClusters> {
+  static async start(ofSource: SimClusterOptions = {}, ofDestination: SimClusterOptions = {}): Promise<LinkedClusters> {
     const start = (options: SimClusterOptions) =>
-      SimCluster.start({
-        nodes: 1,
-        ...options,
-        config: { ...SMALL_INTERNAL_TOPICS, ...options.config },
-      })
+      SimCluster.start({ nodes: 1, ...options, config: { ...SMALL_INTERNAL_TOPICS, ...options.config } })
     const source = await start({ ...ofSource, hostPrefix: 'source' })
     const { simulation } = source
-    return new LinkedClusters(
-      source,
-      await start({ ...ofDestination, hostPrefix: 'destination', simulation }),
-    )
+    return new LinkedClusters(source, await start({ ...ofDestination, hostPrefix: 'destination', simulation }))
   }
 
   readonly settle = <T>(promise: Promise<T>): Promise<T> => this.source.settle(promise, 90_000)
@@ -252,11 +197,7 @@ export class LinkedClusters {
   process(overrides: Partial<PromoteOptions> = {}) {
     const host = this.source.simulation.host(`link-${++this.#processes}`)
     const env = host.boot()
-    return {
-      ...linkOptions(env, this.source.client(env), this.destination.client(env)),
-      ...overrides,
-      host,
-    }
+    return { ...linkOptions(env, this.source.client(env), this.destination.client(env)), ...overrides, host }
   }
 
   link(overrides: Partial<PromoteOptions> = {}) {
@@ -275,8 +216,8 @@ export class LinkedClusters {
   /** The severity, the kind and the names of each problem that the status shows. */
   async problems(): Promise<string[]> {
     const { topics, reports } = await this.settle(readLinkStates(this.to))
-    return currentProblems(reports, topics, this.to.env.clock.nowMs()).map(
-      ({ severity, kind, names }) => [severity, kind, ...names].join(' '),
+    return currentProblems(reports, topics, this.to.env.clock.nowMs()).map(({ severity, kind, names }) =>
+      [severity, kind, ...names].join(' '),
     )
   }
 

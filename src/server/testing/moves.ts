@@ -73,9 +73,6 @@ export class Moves {
 
   async onlyOn(topic: string, nodes: readonly number[]): Promise<void> {
     const wanted = nodes.toSorted().join()
-    await this.sim.until(
-      `${topic} is on ${wanted} only`,
-      () => this.disksWith(topic).join() === wanted,
-    )
+    await this.sim.until(`${topic} is on ${wanted} only`, () => this.disksWith(topic).join() === wanted)
   }
 }

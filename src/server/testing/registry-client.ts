@@ -56,8 +56,6 @@ export class RegistryClient {
 
 /** The body that registers an Avro record. A field is a name, which gets a type with a default, or a whole definition. */
 export function avroRecord(name: string, ...fields: readonly (string | object)[]) {
-  const defined = fields.map((field) =>
-    typeof field === 'string' ? { name: field, type: 'int', default: 0 } : field,
-  )
+  const defined = fields.map((field) => (typeof field === 'string' ? { name: field, type: 'int', default: 0 } : field))
   return { schema: JSON.stringify({ type: 'record', name, fields: defined }) }
 }

@@ -10,13 +10,7 @@ import { FetchSession, type FetchPlace, placeKey } from '../../client/fetch-sess
 import { findOffsets } from '../../client/partition-offsets.ts'
 import type { Env } from '../../env/env.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
-import {
-  ATTRIBUTES_AT,
-  baseOffsetAt,
-  batchBytesAt,
-  batchesIn,
-  nextOffsetAt,
-} from '../../records/batch-header.ts'
+import { ATTRIBUTES_AT, baseOffsetAt, batchBytesAt, batchesIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { isFillerAt } from '../../records/filler.ts'
 import { retireProducerIds } from '../../records/retired-producer-ids.ts'
 import type { RestoreOptions } from '../../restore/restore-run.ts'
@@ -85,10 +79,7 @@ export interface ReadLog {
 /** As a consumer would get it. */
 export async function readLog(client: Cluster, topic: string, partition = 0): Promise<ReadLog> {
   const places = (['beginning', 'end'] as const).map((at) => ({ topic, partition, at }))
-  const [first, last] = [
-    await findOffsets(client, places.slice(0, 1)),
-    await findOffsets(client, places.slice(1)),
-  ]
+  const [first, last] = [await findOffsets(client, places.slice(0, 1)), await findOffsets(client, places.slice(1))]
   const [logStart, end] = [first[0]!.offset, last[0]!.offset]
   const { topicId } = client.topic(topic)!
   const { node } = client.leaderOf(topic, partition)!
@@ -96,12 +87,7 @@ export async function readLog(client: Cluster, topic: string, partition = 0): Pr
   for (let offset = logStart; offset < end;) {
     const session = new FetchSession(client, { node, lane: 'main' })
     const place: FetchPlace = { topicId, partition, offset, lastEpoch: -1, leaderEpoch: -1 }
-    const limits = {
-      fetchWaitMs: 100,
-      fetchBytesMin: 1,
-      fetchBytesMax: 1e6,
-      partitionBytesMax: 1e6,
-    }
+    const limits = { fetchWaitMs: 100, fetchBytesMin: 1, fetchBytesMax: 1e6, partitionBytesMax: 1e6 }
     const answer = await session.fetch(new Map([[placeKey(place), place]]), limits)
     const { bytes = new Uint8Array(0), errorCode = 0 } = answer.partitions[0] ?? {}
     if (errorCode !== 0) throw new Error(`${topic}-${partition} at ${offset}: ${errorCode}`)

@@ -261,10 +261,7 @@ export class SimCluster {
             name,
             numPartitions: assignments.length > 0 ? -1 : partitions,
             replicationFactor: assignments.length > 0 ? -1 : (replicas ?? -1),
-            assignments: assignments.map((brokerIds, partitionIndex) => ({
-              partitionIndex,
-              brokerIds,
-            })),
+            assignments: assignments.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
             configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
           },
         ],

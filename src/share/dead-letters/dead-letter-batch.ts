@@ -34,9 +34,7 @@ const NO_CONTENT: Content = { key: null, value: null }
 const utf8 = new TextEncoder()
 
 /** Covers as many offsets as fit, at least one. Returns text where the records can't be read now. */
-export async function buildDeadLetters(
-  request: DeadLetterRequest,
-): Promise<DeadLetterBatch | string> {
+export async function buildDeadLetters(request: DeadLetterRequest): Promise<DeadLetterBatch | string> {
   const { source, ranges } = request
   const from = ranges[0]!.firstOffset
   if (!request.copiesRecords) return build(request, new Map(), Infinity)
@@ -55,10 +53,7 @@ export async function buildDeadLetters(
 }
 
 /** By offset. A record that compaction has removed, or that can't be decoded, is missing. */
-function contentsOf(
-  { chunks }: StoredBytes,
-  ranges: readonly DeliveryRange[],
-): Map<number, Content> {
+function contentsOf({ chunks }: StoredBytes, ranges: readonly DeliveryRange[]): Map<number, Content> {
   const contents = new Map<number, Content>()
   let next = 0
   /** Whether the first range that ends at or above `firstOffset` begins at or below `lastOffset`. */
@@ -82,24 +77,14 @@ function contentsOf(
   return contents
 }
 
-function build(
-  request: DeadLetterRequest,
-  contents: ReadonlyMap<number, Content>,
-  below: number,
-): DeadLetterBatch {
+function build(request: DeadLetterRequest, contents: ReadonlyMap<number, Content>, below: number): DeadLetterBatch {
   const builder = new BatchBuilder()
-  const fits = (letter: NewRecord): boolean =>
-    builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
+  const fits = (letter: NewRecord): boolean => builder.bytes + builder.sizeOf(letter) <= request.batchBytesMax
   let lastOffset = -1
   ranges: for (const range of request.ranges) {
     for (let offset = range.firstOffset; offset <= range.lastOffset; offset++) {
       const { key, value } = contents.get(offset) ?? NO_CONTENT
-      const letter = {
-        key,
-        value,
-        timestampMs: request.nowMs,
-        headers: headersOf(request, range, offset),
-      }
+      const letter = { key, value, timestampMs: request.nowMs, headers: headersOf(request, range, offset) }
       const isFull = offset >= below || builder.bytes >= BATCH_BYTES_TARGET || !fits(letter)
       if (isFull && builder.count > 0) break ranges
       builder.append(fits(letter) ? letter : { ...letter, ...NO_CONTENT })
@@ -121,8 +106,5 @@ function headersOf({ id, source }: DeadLetterRequest, { delivery }: DeliveryRang
       ? 'Offset rejected by client.'
       : 'Offset delivery count exceeded the threshold.',
   }
-  return Object.entries(headers).map(([key, value]) => ({
-    key: utf8.encode(key),
-    value: utf8.encode(String(value)),
-  }))
+  return Object.entries(headers).map(([key, value]) => ({ key: utf8.encode(key), value: utf8.encode(String(value)) }))
 }

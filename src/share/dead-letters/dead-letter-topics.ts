@@ -18,11 +18,7 @@ export class DeadLetterTopics {
   readonly #leaders: Pick<ShareLeaderCalls, 'append'>
   readonly #log: QuietLog
 
-  constructor(
-    env: Pick<Env, 'clock' | 'log'>,
-    cluster: ShareCluster,
-    leaders: Pick<ShareLeaderCalls, 'append'>,
-  ) {
+  constructor(env: Pick<Env, 'clock' | 'log'>, cluster: ShareCluster, leaders: Pick<ShareLeaderCalls, 'append'>) {
     this.#cluster = cluster
     this.#leaders = leaders
     this.#log = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
@@ -35,13 +31,9 @@ export class DeadLetterTopics {
     if (!name.startsWith(prefix) || name.startsWith('__')) {
       return `The name ${name} must begin with '${prefix}' (errors.deadletterqueue.topic.name.prefix), and not with '__'.`
     }
-    if (
-      this.#cluster.topicByName(name) === undefined &&
-      configs['errors.deadletterqueue.auto.create.topics.enable']
-    ) {
+    if (this.#cluster.topicByName(name) === undefined && configs['errors.deadletterqueue.auto.create.topics.enable']) {
       const created = await this.#cluster.createDeadLetterTopic(name)
-      if (created.errorCode !== ErrorCode.NONE)
-        return `Topic ${name} could not be created: ${outcomeText(created)}`
+      if (created.errorCode !== ErrorCode.NONE) return `Topic ${name} could not be created: ${outcomeText(created)}`
     }
     const topic = this.#cluster.topicByName(name)
     if (topic === undefined)
@@ -63,15 +55,11 @@ export class DeadLetterTopics {
 
   /** As in Kafka, the dead letters of one source partition go to one partition. */
   append(topic: ShareTopic, source: SharePartitionId, batch: Uint8Array): Promise<ShareOutcome> {
-    return this.#leaders.append(
-      { topicId: topic.topicId, partition: source.partition % topic.partitionCount },
-      batch,
-    )
+    return this.#leaders.append({ topicId: topic.topicId, partition: source.partition % topic.partitionCount }, batch)
   }
 
   warn({ groupId, partition }: SharePartitionId, topic: string, reason: string): void {
-    const message =
-      'dead letters could not be written; their records are kept, and the write is retried'
+    const message = 'dead letters could not be written; their records are kept, and the write is retried'
     this.#log.warn(message, { group: groupId, topic, partition, reason })
   }
 }

@@ -112,10 +112,7 @@ export class DeadLetterWriter {
   #archive(ranges: readonly DeliveryRange[], upTo: number, hasDeadLetter: boolean): null {
     for (const { firstOffset, lastOffset } of ranges) {
       if (firstOffset > upTo) break
-      this.#options.window.archive(
-        { firstOffset, lastOffset: Math.min(lastOffset, upTo) },
-        hasDeadLetter,
-      )
+      this.#options.window.archive({ firstOffset, lastOffset: Math.min(lastOffset, upTo) }, hasDeadLetter)
     }
     return null
   }

@@ -110,9 +110,7 @@ function recordSpans(chunk: Uint8Array, at: number): OffsetSpan[] {
 }
 
 /** As a `read_committed` consumer filters them. The result must be called with each batch, in order. */
-function abortedBatchFilter(
-  aborted: SourceRead['aborted'],
-): (chunk: Uint8Array, at: number) => boolean {
+function abortedBatchFilter(aborted: SourceRead['aborted']): (chunk: Uint8Array, at: number) => boolean {
   const ahead = aborted.toSorted((a, b) => b.firstOffset - a.firstOffset)
   const producers = new Set<number>()
   return (chunk, at) => {

@@ -50,11 +50,7 @@ export class DeliveryRanges {
   }
 
   /** The first range that ends at or above `from`, begins at or below `to`, and passes the test. */
-  find(
-    from: number,
-    to: number,
-    test: (delivery: RecordDelivery) => boolean,
-  ): DeliveryRange | undefined {
+  find(from: number, to: number, test: (delivery: RecordDelivery) => boolean): DeliveryRange | undefined {
     for (let i = this.#indexOf(from); i < this.#ranges.length; i++) {
       const range = this.#ranges[i]!
       if (range.firstOffset > to) break
@@ -89,11 +85,9 @@ export class DeliveryRanges {
     assertTransition(old.delivery, part.delivery)
     this.#unfinishedCount += spanSize(part) * (weightOf(part.delivery) - weightOf(old.delivery))
     const pieces: DeliveryRange[] = i > 0 ? [ranges[i - 1]!] : []
-    if (old.firstOffset < part.firstOffset)
-      pieces.push({ ...old, lastOffset: part.firstOffset - 1 })
+    if (old.firstOffset < part.firstOffset) pieces.push({ ...old, lastOffset: part.firstOffset - 1 })
     pushJoined(pieces, part)
-    if (old.lastOffset > part.lastOffset)
-      pushJoined(pieces, { ...old, firstOffset: part.lastOffset + 1 })
+    if (old.lastOffset > part.lastOffset) pushJoined(pieces, { ...old, firstOffset: part.lastOffset + 1 })
     if (i + 1 < ranges.length) pushJoined(pieces, ranges[i + 1]!)
     const from = Math.max(0, i - 1)
     ranges.splice(from, Math.min(ranges.length, i + 2) - from, ...pieces)
@@ -115,17 +109,11 @@ export class DeliveryRanges {
 function assertTransition(from: RecordDelivery, to: RecordDelivery): void {
   const { AVAILABLE, ACQUIRED, ARCHIVING, ARCHIVED } = DeliveryState
   assert(!isDeliveryDone(from.state), 'a finished record changes its state')
-  assert(
-    (to.state === ACQUIRED) === (to.memberId !== ''),
-    'exactly the acquired records have a holder',
-  )
+  assert((to.state === ACQUIRED) === (to.memberId !== ''), 'exactly the acquired records have a holder')
   if (to.state === ACQUIRED) assert(to.dueMs > 0, 'a lock never expires')
   if (from.state === ACQUIRED) {
     assert(to.state !== ACQUIRED || to.memberId === from.memberId, 'a lock changes its holder')
-    assert(
-      isDeliveryDone(to.state) || to.count === from.count,
-      'a held record changes its delivery count',
-    )
+    assert(isDeliveryDone(to.state) || to.count === from.count, 'a held record changes its delivery count')
   } else if (from.state === ARCHIVING) {
     assert(to.state === ARCHIVED, 'a record that is owed a dead letter is not archived next')
   } else if (to.state === ACQUIRED) {

@@ -2,12 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import { seeded } from '../../protocol/testing/random.ts'
-import {
-  type DeliveryProgress,
-  DeliveryState,
-  mergeProgress,
-  NO_DELIVERY_TOTALS,
-} from '../state/share-state.ts'
+import { type DeliveryProgress, DeliveryState, mergeProgress, NO_DELIVERY_TOTALS } from '../state/share-state.ts'
 import { parseAcknowledgements } from './acknowledgements.ts'
 import { Acquisition } from './acquisition.ts'
 import { DeliveryRanges, UNDELIVERED } from './delivery-ranges.ts'
@@ -20,8 +15,7 @@ const RULES: DeliveryRules = {
 }
 const EMPTY: DeliveryProgress = { startOffset: 0, stateBatches: [], totals: NO_DELIVERY_TOTALS }
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: 1_000_000 + ms })
-const windowOf = (rules: Partial<DeliveryRules> = {}) =>
-  new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
+const windowOf = (rules: Partial<DeliveryRules> = {}) => new DeliveryWindow(EMPTY, { ...RULES, ...rules }, at(0))
 
 /** From a log of `end` records in batches of ten. */
 function acquire(
@@ -31,12 +25,7 @@ function acquire(
 ) {
   const acquisition = new Acquisition({ memberId, maxRecords, isRecordLimit, batchSize })
   for (let firstOffset = 0; firstOffset < end && !acquisition.isFull; firstOffset += 10) {
-    window.acquire(
-      acquisition,
-      [{ firstOffset, lastOffset: Math.min(firstOffset + 9, end - 1) }],
-      ms,
-      () => true,
-    )
+    window.acquire(acquisition, [{ firstOffset, lastOffset: Math.min(firstOffset + 9, end - 1) }], ms, () => true)
   }
   return acquisition.spans
 }
@@ -44,11 +33,7 @@ function acquire(
 const text = (spans: ReturnType<typeof acquire>): string =>
   spans.map((span) => `${span.firstOffset}-${span.lastOffset}#${span.deliveryCount}`).join(' ')
 
-function acknowledge(
-  window: DeliveryWindow,
-  [firstOffset, lastOffset, type]: [number, number, number],
-  ms = 0,
-) {
+function acknowledge(window: DeliveryWindow, [firstOffset, lastOffset, type]: [number, number, number], ms = 0) {
   assert.equal(window.acknowledge('m', [{ firstOffset, lastOffset, type }], at(ms)), undefined)
 }
 
@@ -102,17 +87,13 @@ test('a lock expires unless it is renewed', () => {
   assert.equal(text(acquire(window, 2, { ms: 1000 })), '0-0#2')
   assert.equal(window.nextDueMs, 1500)
   window.rules = { ...RULES, mayRenew: false }
-  assert.match(
-    window.acknowledge('m', [{ firstOffset: 1, lastOffset: 1, type: RENEW }], at(0)) ?? '',
-    /renew/,
-  )
+  assert.match(window.acknowledge('m', [{ firstOffset: 1, lastOffset: 1, type: RENEW }], at(0)) ?? '', /renew/)
 })
 
 test('a record that crashes its consumer is archived alone', () => {
   const window = windowOf()
   for (let spans = acquire(window, 40); spans.length > 0; spans = acquire(window, 40)) {
-    if (spans.some(({ firstOffset, lastOffset }) => firstOffset <= 7 && 7 <= lastOffset))
-      window.release('m', at(0))
+    if (spans.some(({ firstOffset, lastOffset }) => firstOffset <= 7 && 7 <= lastOffset)) window.release('m', at(0))
     else for (const span of spans) acknowledge(window, [span.firstOffset, span.lastOffset, ACCEPT])
   }
   assert.partialDeepStrictEqual(window.takeUpdate(), { startOffset: 40, totals: { archived: 1 } })
@@ -153,8 +134,7 @@ test('the back-off doubles up to its maximum, and survives the leader', () => {
     assert.equal(window.nextAvailable(), 0)
   }
   const stored = window.takeUpdate()
-  const dueAt = (wallMs: number): number =>
-    new DeliveryWindow(stored, rules, { monotonicMs: 5, wallMs }).nextDueMs
+  const dueAt = (wallMs: number): number => new DeliveryWindow(stored, rules, { monotonicMs: 5, wallMs }).nextDueMs
   assert.deepEqual([dueAt(at(550).wallMs), dueAt(0), dueAt(at(600).wallMs)], [55, 305, Infinity])
 })
 
@@ -179,33 +159,22 @@ test('updates in any order and repetition restore exactly the records that are u
     const done = new Set<number>()
     const updates: DeliveryProgress[] = []
     for (let step = 0; step < 25; step++) {
-      for (const span of acquire(window, 100, {
-        maxRecords: 1 + below(12),
-        isRecordLimit: random() < 0.5,
-      })) {
+      for (const span of acquire(window, 100, { maxRecords: 1 + below(12), isRecordLimit: random() < 0.5 })) {
         for (let offset = span.firstOffset; offset <= span.lastOffset; offset++) {
           assert.ok(!done.has(offset), `seed ${seed}: ${offset} is delivered again`)
           const type = [ACCEPT, RELEASE, RELEASE, REJECT, RENEW][below(5)]!
           acknowledge(window, [offset, offset, type])
-          if (type === ACCEPT || type === REJECT || (type === RELEASE && span.deliveryCount === 5))
-            done.add(offset)
+          if (type === ACCEPT || type === REJECT || (type === RELEASE && span.deliveryCount === 5)) done.add(offset)
         }
       }
       const update = window.takeUpdate()
-      for (let copies = 1 + below(2); copies > 0; copies--)
-        updates.splice(below(updates.length + 1), 0, update)
+      for (let copies = 1 + below(2); copies > 0; copies--) updates.splice(below(updates.length + 1), 0, update)
     }
     const stored = updates.reduce(mergeProgress, EMPTY)
-    assert.ok(
-      stored.stateBatches.every(({ deliveryState }) => deliveryState !== DeliveryState.ACQUIRED),
-    )
+    assert.ok(stored.stateBatches.every(({ deliveryState }) => deliveryState !== DeliveryState.ACQUIRED))
     const next = new DeliveryWindow(stored, RULES, at(0))
     for (let offset = 0; offset < 100; offset++) {
-      assert.equal(
-        next.nextAvailable(offset) === offset,
-        !done.has(offset),
-        `seed ${seed}, offset ${offset}`,
-      )
+      assert.equal(next.nextAvailable(offset) === offset, !done.has(offset), `seed ${seed}, offset ${offset}`)
     }
   }
 })

@@ -19,13 +19,7 @@ import {
 } from '../state/share-state.ts'
 import type { Acknowledgement } from './acknowledgements.ts'
 import { type Acquisition, isLastAttempt } from './acquisition.ts'
-import {
-  type RecordDelivery,
-  type DeliveryRange,
-  DeliveryRanges,
-  OPEN_END,
-  UNDELIVERED,
-} from './delivery-ranges.ts'
+import { type RecordDelivery, type DeliveryRange, DeliveryRanges, OPEN_END, UNDELIVERED } from './delivery-ranges.ts'
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = DeliveryState
 
@@ -92,10 +86,7 @@ export class DeliveryWindow {
   }
 
   countIn(state: typeof ACQUIRED | typeof ARCHIVING): number {
-    return this.#ranges.all.reduce(
-      (sum, range) => sum + (range.delivery.state === state ? spanSize(range) : 0),
-      0,
-    )
+    return this.#ranges.all.reduce((sum, range) => sum + (range.delivery.state === state ? spanSize(range) : 0), 0)
   }
 
   hasLocksOf(memberId: string): boolean {
@@ -105,39 +96,27 @@ export class DeliveryWindow {
   /** The first offset from `from` on that may be acquired, which the log may not have yet; Infinity if there is none. */
   nextAvailable(from = 0): number {
     const hasRoom = this.#ranges.unfinishedCount < this.rules.locksMax
-    const range = this.#ranges.find(
-      from,
-      OPEN_END,
-      (of) => isReady(of) && (hasRoom || of.count > 0),
-    )
+    const range = this.#ranges.find(from, OPEN_END, (of) => isReady(of) && (hasRoom || of.count > 0))
     return range === undefined ? Infinity : Math.max(from, range.firstOffset)
   }
 
   /** Whether the next delivery of the offset would be its last attempt. */
   isLastAttemptAt(offset: number): boolean {
-    const isLast = ({ count }: RecordDelivery): boolean =>
-      isLastAttempt(count, this.rules.deliveryLimit)
+    const isLast = ({ count }: RecordDelivery): boolean => isLastAttempt(count, this.rules.deliveryLimit)
     return this.#ranges.find(offset, offset, isLast) !== undefined
   }
 
   /** The offsets hold nothing to deliver: markers, aborted or compacted records, or what the log start offset has passed. */
   skip(span: OffsetSpan): void {
     if (span.lastOffset < this.startOffset) return
-    this.#ranges.update(span, (part) =>
-      part.delivery.state === AVAILABLE ? this.#record(part, SKIPPED) : undefined,
-    )
+    this.#ranges.update(span, (part) => (part.delivery.state === AVAILABLE ? this.#record(part, SKIPPED) : undefined))
   }
 
   /**
    * Acquires available records of one record batch, whose records are at `spans`. `admit` is asked once, before the first is taken.
    * Returns whether any was.
    */
-  acquire(
-    acquisition: Acquisition,
-    spans: readonly OffsetSpan[],
-    nowMs: number,
-    admit: () => boolean,
-  ): boolean {
+  acquire(acquisition: Acquisition, spans: readonly OffsetSpan[], nowMs: number, admit: () => boolean): boolean {
     const { lockMs, locksMax, deliveryLimit } = this.rules
     const ranges = this.#ranges
     const hadRoom = ranges.unfinishedCount < locksMax
@@ -150,29 +129,16 @@ export class DeliveryWindow {
         if (range === undefined) break
         const firstOffset = Math.max(at, range.firstOffset)
         const { count } = range.delivery
-        const allowed = acquisition.allowance(
-          range.lastOffset - firstOffset + 1,
-          count,
-          deliveryLimit,
-        )
+        const allowed = acquisition.allowance(range.lastOffset - firstOffset + 1, count, deliveryLimit)
         const bound = acquisition.isExact ? locksMax : locksMax + OVERSHOOT_MAX
         const room = count > 0 ? Infinity : bound - ranges.unfinishedCount
         const size = Math.min(allowed, room, span.lastOffset - firstOffset + 1)
         if (size <= 0 || !(isBegun || admit())) return isBegun
         const taken = { firstOffset, lastOffset: firstOffset + size - 1, deliveryCount: count + 1 }
         const dueMs = this.#due(nowMs + lockMs)
-        ranges.update(taken, () => ({
-          state: ACQUIRED,
-          count: count + 1,
-          memberId,
-          dueMs,
-          isRejected: false,
-        }))
+        ranges.update(taken, () => ({ state: ACQUIRED, count: count + 1, memberId, dueMs, isRejected: false }))
         acquisition.add(taken, !isBegun)
-        assert(
-          acquisition.count === 1 || !isLastAttempt(count, deliveryLimit),
-          'a last attempt is not alone',
-        )
+        assert(acquisition.count === 1 || !isLastAttempt(count, deliveryLimit), 'a last attempt is not alone')
         if (count > 0) this.#totals.redelivered += size
         isBegun = true
         at = taken.lastOffset + 1
@@ -182,11 +148,7 @@ export class DeliveryWindow {
   }
 
   /** Applies all of them, or none and returns why. As in Kafka, offsets below the start offset are ignored. */
-  acknowledge(
-    memberId: string,
-    acknowledgements: readonly Acknowledgement[],
-    now: DeliveryTime,
-  ): string | undefined {
+  acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[], now: DeliveryTime): string | undefined {
     for (const { firstOffset, lastOffset, type } of acknowledgements) {
       if (type === AcknowledgeType.RENEW && !this.rules.mayRenew) {
         return 'The group does not allow renewing locks (share.renew.acknowledge.enable).'
@@ -194,8 +156,7 @@ export class DeliveryWindow {
       const foreign = this.#ranges.find(
         firstOffset,
         lastOffset,
-        (of) =>
-          of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
+        (of) => of.memberId !== memberId && !(type === AcknowledgeType.GAP && isDeliveryDone(of.state)),
       )
       if (foreign === undefined) continue
       const offset = Math.max(firstOffset, foreign.firstOffset)
@@ -203,9 +164,7 @@ export class DeliveryWindow {
     }
     for (const acknowledgement of acknowledgements) {
       this.#ranges.update(acknowledgement, (part) =>
-        part.delivery.state === ACQUIRED
-          ? this.#acknowledged(part, acknowledgement.type, now)
-          : undefined,
+        part.delivery.state === ACQUIRED ? this.#acknowledged(part, acknowledgement.type, now) : undefined,
       )
     }
     return undefined
@@ -224,10 +183,8 @@ export class DeliveryWindow {
     this.#ranges.update(EVERYTHING, (part) => {
       const { delivery } = part
       if (delivery.dueMs === 0) return undefined
-      if (delivery.state === ACQUIRED && delivery.dueMs <= now.monotonicMs)
-        return this.#failed(part, now)
-      const latestMs =
-        delivery.state === ACQUIRED ? Infinity : now.monotonicMs + this.#backoffMs(delivery.count)
+      if (delivery.state === ACQUIRED && delivery.dueMs <= now.monotonicMs) return this.#failed(part, now)
+      const latestMs = delivery.state === ACQUIRED ? Infinity : now.monotonicMs + this.#backoffMs(delivery.count)
       const dueMs = Math.min(delivery.dueMs, latestMs)
       if (dueMs <= now.monotonicMs) return { ...delivery, dueMs: 0 }
       return this.#due(dueMs) === delivery.dueMs ? undefined : { ...delivery, dueMs }
@@ -285,12 +242,7 @@ export class DeliveryWindow {
 
   #givenUp(part: DeliveryRange, isRejected: boolean): RecordDelivery {
     if (!this.rules.hasDeadLetterTopic) return this.#archived(part)
-    return this.#record(part, {
-      ...UNDELIVERED,
-      state: ARCHIVING,
-      count: part.delivery.count,
-      isRejected,
-    })
+    return this.#record(part, { ...UNDELIVERED, state: ARCHIVING, count: part.delivery.count, isRejected })
   }
 
   #archived(part: DeliveryRange): RecordDelivery {
@@ -299,20 +251,10 @@ export class DeliveryWindow {
   }
 
   /** Notes a transition that must become durable. */
-  #record(
-    { firstOffset, lastOffset }: OffsetSpan,
-    delivery: RecordDelivery,
-    retryAtMs = 0,
-  ): RecordDelivery {
+  #record({ firstOffset, lastOffset }: OffsetSpan, delivery: RecordDelivery, retryAtMs = 0): RecordDelivery {
     const { state: deliveryState, count: deliveryCount } = delivery
     assert(deliveryState !== ACQUIRED, 'a lock is about to be stored')
-    const length = this.#changes.push({
-      firstOffset,
-      lastOffset,
-      deliveryState,
-      deliveryCount,
-      retryAtMs,
-    })
+    const length = this.#changes.push({ firstOffset, lastOffset, deliveryState, deliveryCount, retryAtMs })
     // While the coordinator is unavailable, changes must not outgrow the state that they lead to.
     if (length > 4 * (this.#ranges.all.length + OVERSHOOT_MAX)) {
       this.#changes = normalized(this.#changes, this.startOffset)
@@ -341,9 +283,5 @@ function normalized(changes: readonly StateBatch[], startOffset: number): StateB
   if (changes.length <= 1) return mergeStateBatches(changes, [], startOffset)
   const half = changes.length >> 1
   const [left, right] = [changes.slice(0, half), changes.slice(half)]
-  return mergeStateBatches(
-    normalized(left, startOffset),
-    normalized(right, startOffset),
-    startOffset,
-  )
+  return mergeStateBatches(normalized(left, startOffset), normalized(right, startOffset), startOffset)
 }

@@ -5,12 +5,7 @@ import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import { parseOffsetReset } from '../../base/config/offset-reset.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
-import {
-  SHARE_SUCCESS,
-  type ShareOutcome,
-  type SharePartitionId,
-  type ShareSource,
-} from '../ports.ts'
+import { SHARE_SUCCESS, type ShareOutcome, type SharePartitionId, type ShareSource } from '../ports.ts'
 import type { ShareStateClient } from '../state/state-client.ts'
 import { newStateCommand, type ReportedState, StateCommandKind } from '../state/state-commands.ts'
 
@@ -50,11 +45,7 @@ export async function loadShareState(load: StateLoad): Promise<ReportedState | S
 }
 
 /** Undefined: the log can't tell now. */
-async function chooseStartOffset({
-  source,
-  configs,
-  nowMs,
-}: StateLoad): Promise<number | undefined> {
+async function chooseStartOffset({ source, configs, nowMs }: StateLoad): Promise<number | undefined> {
   const reset = parseOffsetReset(configs['share.auto.offset.reset'])
   if ((await source.confirmLeadership()) !== ErrorCode.NONE) return undefined
   if (reset?.kind === 'earliest') return source.logStartOffset

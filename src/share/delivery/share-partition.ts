@@ -58,8 +58,7 @@ const SKIPS_PER_TURN = 5000
 
 export const NO_LOCKS_HELD: ShareOutcome = {
   errorCode: ErrorCode.INVALID_RECORD_STATE,
-  errorMessage:
-    "The member holds no locks in this partition. The partition's leader may have changed.",
+  errorMessage: "The member holds no locks in this partition. The partition's leader may have changed.",
 }
 
 export class SharePartition {
@@ -82,12 +81,7 @@ export class SharePartition {
   #timerDueMs = Infinity
   #closed = false
 
-  constructor(
-    id: SharePartitionId,
-    source: ShareSource,
-    leaderEpoch: number,
-    context: SharePartitionContext,
-  ) {
+  constructor(id: SharePartitionId, source: ShareSource, leaderEpoch: number, context: SharePartitionContext) {
     this.id = id
     this.source = source
     this.leaderEpoch = leaderEpoch
@@ -188,11 +182,7 @@ export class SharePartition {
   }
 
   /** Acquires from the batches that are in memory, and adds those to `delivered`. `admit` may refuse a batch, which ends it. */
-  acquire(
-    acquisition: Acquisition,
-    delivered: DeliveredBatches,
-    admit: (bytes: number) => boolean,
-  ): void {
+  acquire(acquisition: Acquisition, delivered: DeliveredBatches, admit: (bytes: number) => boolean): void {
     let offset = this.#firstAvailable()
     if (offset === undefined) return
     const { window, reader } = this.#loaded!
@@ -203,12 +193,7 @@ export class SharePartition {
       if (batch === undefined) break
       skipOffsetsWithoutRecords(window, batch)
       let isRefused = false
-      const isTaken = window.acquire(
-        acquisition,
-        batch.spans,
-        nowMs,
-        () => !(isRefused = !admit(batch.bytes)),
-      )
+      const isTaken = window.acquire(acquisition, batch.spans, nowMs, () => !(isRefused = !admit(batch.bytes)))
       if (isTaken) delivered.add(batch)
       else if (isRefused) break
       else if (++skips === SKIPS_PER_TURN) {
@@ -225,16 +210,12 @@ export class SharePartition {
   }
 
   /** Takes effect at once, so other consumers go on; resolves when it is durable. */
-  async acknowledge(
-    memberId: string,
-    acknowledgements: readonly Acknowledgement[],
-  ): Promise<ShareOutcome> {
+  async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<ShareOutcome> {
     assert(this.isOpen, 'a closed or deposed share partition takes an acknowledgement')
     const loaded = this.#loaded
     if (loaded === undefined) return NO_LOCKS_HELD
     const errorMessage = loaded.window.acknowledge(memberId, acknowledgements, this.#now())
-    if (errorMessage !== undefined)
-      return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
+    if (errorMessage !== undefined) return { errorCode: ErrorCode.INVALID_RECORD_STATE, errorMessage }
     const flushed = loaded.writer.flush()
     this.#afterChange()
     return acknowledgementOutcome(await flushed)
@@ -293,21 +274,12 @@ export class SharePartition {
     this.#isLoading = true
     const { env, client } = this.#context
     const { id, leaderEpoch, source } = this
-    const load = {
-      id,
-      leaderEpoch,
-      source,
-      client,
-      configs: this.#configs,
-      nowMs: env.clock.nowMs(),
-    }
+    const load = { id, leaderEpoch, source, client, configs: this.#configs, nowMs: env.clock.nowMs() }
     void loadShareState(load).then((result) => {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)
       const isStillMissing = result === NO_SHARE_STATE && this.#loadProblem === NO_SHARE_STATE
-      this.#loadRetryMs = isStillMissing
-        ? Math.min(2 * this.#loadRetryMs, NO_STATE_RETRY_MS_MAX)
-        : LOAD_RETRY_MS
+      this.#loadRetryMs = isStillMissing ? Math.min(2 * this.#loadRetryMs, NO_STATE_RETRY_MS_MAX) : LOAD_RETRY_MS
       this.#loadProblem = result
       this.#timer = env.timers.after(this.#loadRetryMs, () => {
         this.#isLoading = false
@@ -327,8 +299,7 @@ export class SharePartition {
       timers: env.timers,
       takeUpdate: () => window.takeUpdate(),
       write: async (update) =>
-        (await client.send(newStateCommand(StateCommandKind.WRITE, id, { ...epochs, ...update })))
-          .errorCode,
+        (await client.send(newStateCommand(StateCommandKind.WRITE, id, { ...epochs, ...update }))).errorCode,
       onWritten: (errorCode) => this.#onWritten(errorCode),
     })
     const deadLetters = new DeadLetterWriter({
@@ -379,14 +350,11 @@ export class SharePartition {
     const { clock, timers } = this.#context.env
     this.#timer?.cancel()
     this.#timerDueMs = window.nextDueMs
-    this.#timer = timers.after(
-      Math.max(1, Math.ceil(window.nextDueMs - clock.monotonicMs())),
-      () => {
-        this.#timerDueMs = Infinity
-        window.tick(this.#now())
-        this.#afterChange()
-      },
-    )
+    this.#timer = timers.after(Math.max(1, Math.ceil(window.nextDueMs - clock.monotonicMs())), () => {
+      this.#timerDueMs = Infinity
+      window.tick(this.#now())
+      this.#afterChange()
+    })
   }
 
   #closeIfUnused(): void {
@@ -416,12 +384,10 @@ function skipOffsetsWithoutRecords(window: DeliveryWindow, batch: OfferedBatch):
 function acknowledgementOutcome(errorCode: ErrorCode): ShareOutcome {
   if (errorCode === ErrorCode.NONE) return SHARE_SUCCESS
   if (errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
-    const errorMessage =
-      'The share coordinator did not confirm the acknowledgement in time. It may still take effect.'
+    const errorMessage = 'The share coordinator did not confirm the acknowledgement in time. It may still take effect.'
     return { errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage }
   }
-  const errorMessage =
-    "The partition has a new leader, or the group's offsets were reset or deleted."
+  const errorMessage = "The partition has a new leader, or the group's offsets were reset or deleted."
   return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage }
 }
 

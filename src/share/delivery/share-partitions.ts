@@ -27,8 +27,7 @@ export class SharePartitions {
     if (leaderEpoch === undefined) return undefined
     const key = sharePartitionKey(id)
     this.#closeIfDeposed(key)
-    const partition =
-      this.#all.get(key) ?? new SharePartition(id, source, leaderEpoch, this.#context)
+    const partition = this.#all.get(key) ?? new SharePartition(id, source, leaderEpoch, this.#context)
     this.#all.set(key, partition)
     return partition
   }

@@ -13,17 +13,10 @@ import { ShareReader } from './share-reader.ts'
 
 const EPOCH = asLeaderEpoch(1)
 
-function batchAt(
-  offset: number,
-  count: number,
-  { producerId = -1, control = false, span = count } = {},
-): Uint8Array {
+function batchAt(offset: number, count: number, { producerId = -1, control = false, span = count } = {}): Uint8Array {
   const records = Array.from({ length: count }, () => ({ key: null, value: null, timestampMs: 1 }))
   const producer = { producerId, producerEpoch: 0, baseSequence: 0 }
-  const batch = buildBatch(
-    records,
-    producerId < 0 ? {} : { producer, transactional: true, control },
-  )
+  const batch = buildBatch(records, producerId < 0 ? {} : { producer, transactional: true, control })
   header.putInt32(batch, header.LAST_OFFSET_DELTA_AT, span - 1)
   header.stampBatch(batch, 0, asOffset(offset), EPOCH)
   return batch
@@ -31,12 +24,7 @@ function batchAt(
 
 function stored(batches: readonly Uint8Array[], release = (): void => {}) {
   const bytes = Buffer.concat(batches)
-  return {
-    chunks: [bytes],
-    bytes: bytes.length,
-    next: header.nextOffsetAt(batches.at(-1)!, 0),
-    release,
-  }
+  return { chunks: [bytes], bytes: bytes.length, next: header.nextOffsetAt(batches.at(-1)!, 0), release }
 }
 
 test('markers, aborted batches, fillers and compacted records are not offered', () => {
@@ -60,11 +48,7 @@ test('tiered records are read once for all consumers, after a failure again, and
   let [released, ready] = [0, 0]
   const remote: SourceRead[] = [
     { errorCode: ErrorCode.REQUEST_TIMED_OUT, records: undefined, aborted: [] },
-    {
-      errorCode: ErrorCode.NONE,
-      records: stored([batchAt(0, 3)], () => void released++),
-      aborted: [],
-    },
+    { errorCode: ErrorCode.NONE, records: stored([batchAt(0, 3)], () => void released++), aborted: [] },
   ]
   const source: Pick<ShareSource, 'endOffset' | 'read'> = {
     endOffset: () => 3,

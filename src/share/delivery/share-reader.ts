@@ -84,8 +84,7 @@ export class ShareReader {
     const maxBytes = offset < this.#frontier ? Math.min(readBytes, REREAD_BYTES) : readBytes
     const endOffset = source.endOffset(this.readCommitted)
     const read = source.read(offset, maxBytes, this.readCommitted)
-    if (!(read instanceof Promise) && read.readRemote === undefined)
-      return this.#keep(offset, endOffset, read)
+    if (!(read instanceof Promise) && read.readRemote === undefined) return this.#keep(offset, endOffset, read)
     this.#isReading = true
     // Tiered storage has its own bounds, and an outage of it must not hold up reads from the disk.
     void cache
@@ -99,11 +98,7 @@ export class ShareReader {
     return undefined
   }
 
-  #keep(
-    offset: number,
-    endOffset: number,
-    { errorCode, records, aborted }: SourceRead,
-  ): CachedRead | undefined {
+  #keep(offset: number, endOffset: number, { errorCode, records, aborted }: SourceRead): CachedRead | undefined {
     this.#errorCode = fetchErrorOf(errorCode)
     if (records === undefined || records.next <= offset) return this.#retryAfter(RETRY_MS)
     const read = new CachedRead(offset, records, aborted)

@@ -13,25 +13,13 @@ function writerRig() {
   const writes: { readonly offsets: number[]; readonly end: (errorCode: ErrorCode) => void }[] = []
   const writer = new StateWriter({
     timers: time.timers,
-    takeUpdate: () => ({
-      startOffset: 0,
-      stateBatches: changes.splice(0),
-      totals: NO_DELIVERY_TOTALS,
-    }),
+    takeUpdate: () => ({ startOffset: 0, stateBatches: changes.splice(0), totals: NO_DELIVERY_TOTALS }),
     write: ({ stateBatches }) =>
-      new Promise((end) =>
-        writes.push({ offsets: stateBatches.map((batch) => batch.firstOffset), end }),
-      ),
+      new Promise((end) => writes.push({ offsets: stateBatches.map((batch) => batch.firstOffset), end })),
     onWritten: () => {},
   })
   const accept = (offset: number): Promise<ErrorCode> => {
-    changes.push({
-      firstOffset: offset,
-      lastOffset: offset,
-      deliveryState: 2,
-      deliveryCount: 1,
-      retryAtMs: 0,
-    })
+    changes.push({ firstOffset: offset, lastOffset: offset, deliveryState: 2, deliveryCount: 1, retryAtMs: 0 })
     return writer.flush()
   }
   return { time, writes, writer, accept }

@@ -58,9 +58,7 @@ export class LastAttempts {
 
   constructor(options: LastAttemptsOptions) {
     this.#options = options
-    this.#calls = new PauseCalls(options.cluster.calls, (from, request) =>
-      this.#onPause(from, request),
-    )
+    this.#calls = new PauseCalls(options.cluster.calls, (from, request) => this.#onPause(from, request))
   }
 
   /** `next`: a last attempt that the fetch could acquire. The member is reserved for it, unless it is reserved already. */
@@ -70,8 +68,7 @@ export class LastAttempts {
     const reservation = this.#reservations.get(key) ?? (next && this.#reserve(session, next))
     if (reservation === undefined) return 'free'
     // Another member may have taken the record since the grant.
-    if (reservation.phase === 'granted' && reservation.partition.isLastAttemptNext())
-      return reservation
+    if (reservation.phase === 'granted' && reservation.partition.isLastAttemptNext()) return reservation
     return reservation.phase === 'asking' ? 'asking' : 'paused'
   }
 
@@ -157,11 +154,7 @@ export class LastAttempts {
   }
 
   #pauseElsewhere({ groupId, memberId }: ShareSession, durationMs: number): Promise<boolean> {
-    return this.#calls.send(this.#options.cluster.pausablePeers(), {
-      groupId,
-      memberId,
-      durationMs,
-    })
+    return this.#calls.send(this.#options.cluster.pausablePeers(), { groupId, memberId, durationMs })
   }
 
   /** Whether the member is paused and idle here. */

@@ -3,12 +3,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { CallMethod } from '../../cluster/methods.ts'
 import { CallError } from '../../cluster/rpc.ts'
-import {
-  decodeVersioned,
-  encodeVersioned,
-  type ValueOf,
-  versioned,
-} from '../../protocol/message.ts'
+import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../../protocol/message.ts'
 import { bool, field, int32, string } from '../../protocol/schema.ts'
 import type { ShareCluster } from '../ports.ts'
 
@@ -40,10 +35,7 @@ export class PauseCalls {
   readonly #calls: ShareCluster['calls']
 
   /** `serve` returns `isIdle`. */
-  constructor(
-    calls: ShareCluster['calls'],
-    serve: (from: NodeId, request: PauseRequest) => boolean,
-  ) {
+  constructor(calls: ShareCluster['calls'], serve: (from: NodeId, request: PauseRequest) => boolean) {
     this.#calls = calls
     calls?.handle(CallMethod.SHARE_PAUSE, async (from, body) => {
       const isIdle = serve(from, decodeVersioned(pauseRequest, body).value)

@@ -47,8 +47,7 @@ export class SessionLimits {
   /** Adds the session with its present partitions, or takes it away. */
   count(session: CountedSession, sign: 1 | -1): void {
     const own = plus(this.#byPrincipal.get(session.principal) ?? UNUSED, session, sign)
-    const isConsistent =
-      own.sessions > 0 ? own.partitions >= 0 : own.sessions === 0 && own.partitions === 0
+    const isConsistent = own.sessions > 0 ? own.partitions >= 0 : own.sessions === 0 && own.partitions === 0
     assert(isConsistent, 'a share session has changed without being counted')
     if (own.sessions === 0) this.#byPrincipal.delete(session.principal)
     else this.#byPrincipal.set(session.principal, own)
@@ -56,11 +55,7 @@ export class SessionLimits {
   }
 
   /** Why the principal may not have a session with so many partitions, in place of `replaced`; undefined if it may. */
-  refusal(
-    principal: string,
-    partitionCount: number,
-    replaced: CountedSession | undefined,
-  ): ShareOutcome | undefined {
+  refusal(principal: string, partitionCount: number, replaced: CountedSession | undefined): ShareOutcome | undefined {
     const configs = this.#cluster.brokerConfigs()
     const wanted = { principal, partitions: { size: partitionCount } }
     let total = plus(this.#total, wanted, 1)
@@ -72,8 +67,7 @@ export class SessionLimits {
       if (total[resource] > nodeMax) return this.#refuse('This node', ofNode, nodeMax, principal)
       const fraction = principal === principalText(ANONYMOUS) ? 1 : DEFAULT_PRINCIPAL_FRACTION
       const max = configs[ofPrincipal] >= 0 ? configs[ofPrincipal] : Math.ceil(fraction * nodeMax)
-      if (own[resource] > max)
-        return this.#refuse(`On this node, ${principal}`, ofPrincipal, max, principal)
+      if (own[resource] > max) return this.#refuse(`On this node, ${principal}`, ofPrincipal, max, principal)
     }
     return undefined
   }

@@ -104,8 +104,7 @@ export class ShareFetchOperation implements ShareWaiter {
       this.#attach(target)
       const outcome = acknowledged.get(target.key)
       if (outcome === undefined) this.#confirmIfWanted(target)
-      else
-        this.#await(outcome, ({ errorCode }) => (target.isConfirmed = errorCode === ErrorCode.NONE))
+      else this.#await(outcome, ({ errorCode }) => (target.isConfirmed = errorCode === ErrorCode.NONE))
     }
     // The response waits for those of forgotten partitions, too.
     if (acknowledged.size > 0) this.#await(Promise.all(acknowledged.values()), () => undefined)
@@ -121,8 +120,7 @@ export class ShareFetchOperation implements ShareWaiter {
     }
     if (this.#outstanding > 0) return
     const ready = this.#targets.filter(isDeliverable)
-    const isDue = (): boolean =>
-      this.#isDue || this.#targets.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
+    const isDue = (): boolean => this.#isDue || this.#targets.some(({ errorCode }) => errorCode !== ErrorCode.NONE)
     const { session, lastAttempts } = this.#options
     const permit = lastAttempts.permit(session, firstLastAttempt(ready))
     if (permit === 'asking') return
@@ -154,8 +152,7 @@ export class ShareFetchOperation implements ShareWaiter {
     const attached = session.attachment(target.key)
     // Opening may close a deposed share partition, whose waiters may do the same and so wake this fetch. The caller goes on by itself.
     this.#outstanding++
-    const partition =
-      attached?.partition ?? partitions.open({ ...target.of, groupId: session.groupId }, source)
+    const partition = attached?.partition ?? partitions.open({ ...target.of, groupId: session.groupId }, source)
     this.#outstanding--
     if (partition === undefined) {
       target.errorCode = ErrorCode.NOT_LEADER_OR_FOLLOWER
@@ -199,10 +196,7 @@ export class ShareFetchOperation implements ShareWaiter {
   #hasMinBytes(ready: readonly Target[]): boolean {
     const { minBytes, maxBytes } = this.#options.limits
     if (minBytes <= 1) return true
-    const bytes = ready.reduce(
-      (sum, target) => sum + target.attachment!.partition.availableBytes(),
-      0,
-    )
+    const bytes = ready.reduce((sum, target) => sum + target.attachment!.partition.availableBytes(), 0)
     return bytes >= Math.min(minBytes, maxBytes)
   }
 
@@ -229,10 +223,7 @@ export class ShareFetchOperation implements ShareWaiter {
         target.errorCode = source
         continue
       }
-      assert(
-        target.isConfirmed,
-        'a share fetch acquires before the leadership is confirmed (law R9)',
-      )
+      assert(target.isConfirmed, 'a share fetch acquires before the leadership is confirmed (law R9)')
       const acquisition = new Acquisition(
         { ...limits, maxRecords, memberId: session.memberId },
         this.#fetched.length === 0 ? scope : 'ordinary',
@@ -242,12 +233,7 @@ export class ShareFetchOperation implements ShareWaiter {
       if (acquisition.count === 0) continue
       maxRecords -= acquisition.count
       source.countFetched(batches.bytes)
-      this.#fetched.push({
-        ...target.of,
-        outcome: SHARE_SUCCESS,
-        acquired: acquisition.spans,
-        batches,
-      })
+      this.#fetched.push({ ...target.of, outcome: SHARE_SUCCESS, acquired: acquisition.spans, batches })
       session.partitions.delete(target.key)
       session.partitions.set(target.key, target.of)
       this.#leave(target)
@@ -279,8 +265,7 @@ export class ShareFetchOperation implements ShareWaiter {
 }
 
 function isDeliverable({ attachment, isConfirmed, errorCode }: Target): boolean {
-  if (attachment?.verification !== 'done' || !isConfirmed || errorCode !== ErrorCode.NONE)
-    return false
+  if (attachment?.verification !== 'done' || !isConfirmed || errorCode !== ErrorCode.NONE) return false
   return attachment.partition.hasAvailable()
 }
 

@@ -21,11 +21,7 @@ test('a session may add only a few partitions that do not exist', () => {
     topicById: (topicId: string) => topics.get(topicId),
   } as unknown as ShareCluster
   const sessions = new ShareSessions(cluster, {} as BoundLog)
-  const accepts = (
-    epoch: number,
-    added: ShareTopicPartition[],
-    forgotten: ShareTopicPartition[] = [],
-  ) =>
+  const accepts = (epoch: number, added: ShareTopicPartition[], forgotten: ShareTopicPartition[] = []) =>
     sessions.begin({
       groupId: 'g',
       memberId: 'm',
@@ -71,14 +67,10 @@ function limitedSessions(texts: Readonly<Record<string, string>>) {
 test('one principal leaves sessions for the others', async () => {
   const OWN = 'chronik.share.sessions.per.principal.max'
   const { sessions, open } = limitedSessions({ 'group.share.max.share.sessions': '4' })
-  const openFour = (user: string, opener = open) =>
-    ['a', 'b', 'c', 'd'].map((id) => opener(user, id))
+  const openFour = (user: string, opener = open) => ['a', 'b', 'c', 'd'].map((id) => opener(user, id))
   assert.deepEqual(openFour('greedy'), [undefined, undefined, undefined, OWN])
   assert.equal(open('greedy', 'a'), undefined, 'a session that is opened again counts once')
-  assert.deepEqual(
-    [open('other', 'x'), open('other', 'y')],
-    [undefined, 'group.share.max.share.sessions'],
-  )
+  assert.deepEqual([open('other', 'x'), open('other', 'y')], [undefined, 'group.share.max.share.sessions'])
   assert.equal(open('greedy', 'x'), OWN, "taking over another's session counts")
   await sessions.close(sessions.get({ groupId: 'g', memberId: 'a' })!)
   assert.equal(open('greedy', 'd'), undefined)
@@ -94,10 +86,7 @@ test("one principal leaves partitions for the others' sessions", () => {
   const { open } = limitedSessions({ 'chronik.share.session.partitions.max': '8' })
   assert.deepEqual([open('greedy', 'a', 7), open('greedy', 'a', 5)], [OWN, undefined])
   assert.deepEqual([open('greedy', 'a', 7, 1), open('greedy', 'a', 6, 1)], [OWN, undefined])
-  assert.deepEqual(
-    [open('other', 'x', 3), open('other', 'x', 2)],
-    ['chronik.share.session.partitions.max', undefined],
-  )
+  assert.deepEqual([open('other', 'x', 3), open('other', 'x', 2)], ['chronik.share.session.partitions.max', undefined])
 })
 
 test('a share partition without state asks the coordinator less and less often', async () => {

@@ -4,27 +4,15 @@ import type { BoundLog } from '../../env/bound-log.ts'
 import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
-import {
-  type shareAcknowledge,
-  ShareSessionEpoch,
-} from '../../protocol/messages/share-acknowledge.ts'
+import { type shareAcknowledge, ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
 import { ShareAcquireMode, type shareFetch } from '../../protocol/messages/share-fetch.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
-import {
-  type Acknowledgement,
-  type AcknowledgementBatch,
-  parseAcknowledgements,
-} from '../delivery/acknowledgements.ts'
+import { type Acknowledgement, type AcknowledgementBatch, parseAcknowledgements } from '../delivery/acknowledgements.ts'
 import { NO_LOCKS_HELD } from '../delivery/share-partition.ts'
 import type { SharePartitions } from '../delivery/share-partitions.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome } from '../ports.ts'
 import { LastAttempts } from './last-attempts.ts'
-import {
-  type FetchedShare,
-  type LongPoll,
-  type ShareCaller,
-  ShareFetchOperation,
-} from './share-fetch-operation.ts'
+import { type FetchedShare, type LongPoll, type ShareCaller, ShareFetchOperation } from './share-fetch-operation.ts'
 import { ShareSession, ShareSessions, topicPartitionKey } from './share-sessions.ts'
 
 type Identified<Request> = Request & { readonly groupId: string; readonly memberId: string }
@@ -76,8 +64,7 @@ export class ShareRequests {
     const { cluster, partitions, longPoll } = this.#options
     const named = namedIn(request)
     const problem = fetchProblem(request, named)
-    if (problem !== undefined)
-      return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, partitions: [] }
+    if (problem !== undefined) return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: problem, partitions: [] }
     const session = this.#begin(request, caller, {
       added: Array.from(named.values(), ({ of }) => of),
       forgotten: request.forgottenTopicsData.flatMap(({ topicId, partitions: indexes }) =>
@@ -126,22 +113,11 @@ export class ShareRequests {
     { principal, onConnectionClosed }: ShareCaller,
     changes: Record<'added' | 'forgotten', readonly ShareTopicPartition[]>,
   ): ShareSession | ShareOutcome {
-    return this.sessions.begin({
-      groupId,
-      memberId,
-      epoch,
-      principal,
-      onConnectionClosed,
-      ...changes,
-    })
+    return this.sessions.begin({ groupId, memberId, epoch, principal, onConnectionClosed, ...changes })
   }
 
   /** As in Kafka, a full node responds only after `maxWaitMs`, because clients try again at once. */
-  async #refuse(
-    refusal: ShareOutcome,
-    { maxWaitMs }: FetchRequest,
-    caller: ShareCaller,
-  ): Promise<ShareRequestResult> {
+  async #refuse(refusal: ShareOutcome, { maxWaitMs }: FetchRequest, caller: ShareCaller): Promise<ShareRequestResult> {
     if (refusal.errorCode === ErrorCode.SHARE_SESSION_LIMIT_REACHED && maxWaitMs > 0) {
       const { promise, resolve } = Promise.withResolvers<void>()
       const cancel = this.#options.longPoll(maxWaitMs, resolve)
@@ -164,12 +140,7 @@ export class ShareRequests {
       if (batches.length === 0) continue
       outcomes.set(
         key,
-        this.#acknowledgeOne(
-          session,
-          key,
-          caller.access(of),
-          parseAcknowledgements(batches, isRenewAck),
-        ),
+        this.#acknowledgeOne(session, key, caller.access(of), parseAcknowledgements(batches, isRenewAck)),
       )
     }
     this.#lastAttempts.review(session)
@@ -185,8 +156,7 @@ export class ShareRequests {
     if (typeof source === 'number') return { errorCode: source, errorMessage: null }
     if (typeof acknowledgements === 'string')
       return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: acknowledgements }
-    if (source.leaderEpoch === undefined)
-      return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
+    if (source.leaderEpoch === undefined) return { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, errorMessage: null }
     const partition = session.attachment(key)?.partition
     if (partition === undefined) return NO_LOCKS_HELD
     const outcome = await partition.acknowledge(session.memberId, acknowledgements)
@@ -210,15 +180,9 @@ function namedIn({ topics }: AcknowledgeRequest): Map<string, Named> {
   return named
 }
 
-function fetchProblem(
-  request: FetchRequest,
-  named: ReadonlyMap<string, Named>,
-): string | undefined {
+function fetchProblem(request: FetchRequest, named: ReadonlyMap<string, Named>): string | undefined {
   const { maxBytes, minBytes, maxRecords, maxWaitMs, shareAcquireMode: mode } = request
-  if (
-    request.isRenewAck &&
-    [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)
-  ) {
+  if (request.isRenewAck && [maxBytes, minBytes, maxRecords, maxWaitMs].some((limit) => limit !== 0)) {
     return 'A request that renews locks must set MaxBytes, MinBytes, MaxRecords and MaxWaitMs to 0.'
   }
   if (mode !== ShareAcquireMode.BATCH_OPTIMIZED && mode !== ShareAcquireMode.RECORD_LIMIT) {
@@ -238,21 +202,12 @@ async function resultOf(
 ): Promise<ShareRequestResult> {
   const results = new Map<string, SharePartitionResult>()
   for (const [key, { of }] of named) {
-    results.set(key, {
-      ...of,
-      acknowledged: (await acknowledged.get(key)) ?? SHARE_SUCCESS,
-      fetched: undefined,
-    })
+    results.set(key, { ...of, acknowledged: (await acknowledged.get(key)) ?? SHARE_SUCCESS, fetched: undefined })
   }
   for (const one of fetched) {
     const key = topicPartitionKey(one)
     const outcome = results.get(key)?.acknowledged ?? SHARE_SUCCESS
-    results.set(key, {
-      topicId: one.topicId,
-      partition: one.partition,
-      acknowledged: outcome,
-      fetched: one,
-    })
+    results.set(key, { topicId: one.topicId, partition: one.partition, acknowledged: outcome, fetched: one })
   }
   return { ...SHARE_SUCCESS, partitions: [...results.values()] }
 }

@@ -50,9 +50,7 @@ export class ShareSession {
   }
 
   get hasLocks(): boolean {
-    return [...this.#attachments.values()].some(({ partition }) =>
-      partition.hasLocksOf(this.memberId),
-    )
+    return [...this.#attachments.values()].some(({ partition }) => partition.hasLocksOf(this.memberId))
   }
 
   /** Undefined also where the share partition has closed since. */
@@ -64,10 +62,7 @@ export class ShareSession {
   }
 
   attach(key: string, partition: SharePartition): ShareAttachment {
-    const attachment: ShareAttachment = {
-      partition,
-      verification: partition.isLoaded ? 'needed' : 'done',
-    }
+    const attachment: ShareAttachment = { partition, verification: partition.isLoaded ? 'needed' : 'done' }
     assert(!this.#attachments.has(key), 'a session attaches to a share partition twice')
     partition.attach()
     this.#attachments.set(key, attachment)
@@ -138,9 +133,7 @@ export class ShareSessions {
   begin(request: SessionRequest): ShareSession | ShareOutcome {
     const known = this.#all.get(sessionKey(request))
     const isOpening = request.epoch === ShareSessionEpoch.OPEN
-    const refusal = isOpening
-      ? this.#refusalToOpen(known, request)
-      : this.#refusalToContinue(known, request)
+    const refusal = isOpening ? this.#refusalToOpen(known, request) : this.#refusalToContinue(known, request)
     if (refusal !== undefined) return refusal
     const session = known ?? new ShareSession(request.groupId, request.memberId)
     session.fetch?.interrupt()
@@ -174,10 +167,7 @@ export class ShareSessions {
     return session.detachAll()
   }
 
-  #refusalToOpen(
-    known: ShareSession | undefined,
-    { principal, added }: SessionRequest,
-  ): ShareOutcome | undefined {
+  #refusalToOpen(known: ShareSession | undefined, { principal, added }: SessionRequest): ShareOutcome | undefined {
     return this.#refusalOfUnknown(added, []) ?? this.#limits.refusal(principal, added.length, known)
   }
 
@@ -185,8 +175,7 @@ export class ShareSessions {
     known: ShareSession | undefined,
     { epoch, added, forgotten }: SessionRequest,
   ): ShareOutcome | undefined {
-    if (known === undefined)
-      return { errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND, errorMessage: null }
+    if (known === undefined) return { errorCode: ErrorCode.SHARE_SESSION_NOT_FOUND, errorMessage: null }
     if (epoch === ShareSessionEpoch.CLOSE) return undefined
     if (epoch !== known.epoch) {
       const errorMessage = `The share session expects epoch ${known.epoch}, not ${epoch}.`
@@ -210,8 +199,7 @@ export class ShareSessions {
     const isUnknown = ({ topicId, partition }: ShareTopicPartition): boolean =>
       partition < 0 || partition >= (this.#cluster.topicById(topicId)?.partitionCount ?? 0)
     const count = added.filter(isUnknown).length
-    if (count === 0 || count + [...kept].filter(isUnknown).length <= UNKNOWN_PARTITIONS_MAX)
-      return undefined
+    if (count === 0 || count + [...kept].filter(isUnknown).length <= UNKNOWN_PARTITIONS_MAX) return undefined
     const errorMessage = `A share session may have at most ${UNKNOWN_PARTITIONS_MAX} partitions that do not exist. Refresh the metadata.`
     return { errorCode: ErrorCode.SHARE_SESSION_LIMIT_REACHED, errorMessage }
   }

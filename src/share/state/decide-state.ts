@@ -107,10 +107,7 @@ function read(
   if (loss !== undefined && state.leaderEpoch >= 0) {
     const kept = { ...withoutLost(state, loss.startOffset), leaderEpoch }
     const states = [{ ...summaryOf({ ...stored, state: kept }), stateBatches: kept.stateBatches }]
-    return {
-      result: { ...SUCCEEDED, states },
-      record: nextSnapshot(stored.id, kept, context.nowMs),
-    }
+    return { result: { ...SUCCEEDED, states }, record: nextSnapshot(stored.id, kept, context.nowMs) }
   }
   const states = [{ ...summaryOf(stored), stateBatches: state.stateBatches }]
   const result = { ...SUCCEEDED, states }
@@ -129,11 +126,7 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
   }
 }
 
-function write(
-  stored: StoredShareState,
-  command: StateCommand,
-  context: StateDecisionContext,
-): StateDecision {
+function write(stored: StoredShareState, command: StateCommand, context: StateDecisionContext): StateDecision {
   const { state } = stored
   if (command.stateEpoch !== state.stateEpoch) return refuse(ErrorCode.FENCED_STATE_EPOCH)
   // A higher epoch too: its leader has not read this state, but an earlier one that was deleted or reset.
@@ -156,14 +149,8 @@ function recordOf(
   assert(leaderEpoch >= state.leaderEpoch, 'the leader epoch of a share partition goes back')
   const merged = mergeProgress(state, update)
   assertStorable(merged)
-  assert(
-    finishedCount(merged) >= finishedCount(state),
-    'an update makes finished records available again',
-  )
-  const deliveryCompleteCount = Math.min(
-    countOffsets(merged.stateBatches, isDeliveryDone),
-    INT32_MAX,
-  )
+  assert(finishedCount(merged) >= finishedCount(state), 'an update makes finished records available again')
+  const deliveryCompleteCount = Math.min(countOffsets(merged.stateBatches, isDeliveryDone), INT32_MAX)
   const after = { ...merged, leaderEpoch, deliveryCompleteCount }
   if (updateCount >= updatesPerSnapshot) return nextSnapshot(id, { ...state, ...after }, nowMs)
   const value = { ...after, snapshotEpoch: state.snapshotEpoch, stateBatches: update.stateBatches }
@@ -174,10 +161,7 @@ function recordOf(
 function assertStorable({ startOffset, stateBatches }: DeliveryProgress): void {
   let next = startOffset
   for (const { firstOffset, lastOffset, deliveryState } of stateBatches) {
-    assert(
-      next <= firstOffset && firstOffset <= lastOffset,
-      'state batches overlap or do not ascend',
-    )
+    assert(next <= firstOffset && firstOffset <= lastOffset, 'state batches overlap or do not ascend')
     assert(deliveryState !== DeliveryState.ACQUIRED, 'a lock is about to be stored')
     next = lastOffset + 1
   }
@@ -187,11 +171,7 @@ function finishedCount({ startOffset, stateBatches }: DeliveryProgress): number 
   return startOffset + countOffsets(stateBatches, isDeliveryDone)
 }
 
-export function nextSnapshot(
-  id: SharePartitionId,
-  state: ShareSnapshot,
-  nowMs: number,
-): ShareStateRecord {
+export function nextSnapshot(id: SharePartitionId, state: ShareSnapshot, nowMs: number): ShareStateRecord {
   const value = { ...state, snapshotEpoch: nextSnapshotEpoch(state), writeTimestamp: nowMs }
   return { id, type: 'snapshot', value }
 }

@@ -2,13 +2,7 @@
 // repeated or arrive out of order: the result is the same.
 
 /** Kafka's numbers. `ACQUIRED` is never stored. `ARCHIVING`: the record waits for its dead letter to be committed. */
-export const DeliveryState = {
-  AVAILABLE: 0,
-  ACQUIRED: 1,
-  ACKNOWLEDGED: 2,
-  ARCHIVING: 3,
-  ARCHIVED: 4,
-} as const
+export const DeliveryState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const
 
 /** Both ends are inclusive, as in the share protocol. */
 export interface OffsetSpan {
@@ -51,10 +45,7 @@ export function spanSize({ firstOffset, lastOffset }: OffsetSpan): number {
 }
 
 /** The number of offsets in the batches whose state passes the test. */
-export function countOffsets(
-  batches: readonly StateBatch[],
-  test: (deliveryState: number) => boolean,
-): number {
+export function countOffsets(batches: readonly StateBatch[], test: (deliveryState: number) => boolean): number {
   return batches.reduce((sum, batch) => sum + (test(batch.deliveryState) ? spanSize(batch) : 0), 0)
 }
 

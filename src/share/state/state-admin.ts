@@ -47,25 +47,17 @@ export class ShareStateAdmin implements ShareStatePort {
       if (of.partition < 0 || of.partition >= count) {
         return resultOf(of, outcomeOf(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION))
       }
-      const fields = {
-        stateEpoch,
-        startOffset: of.startOffset,
-        createTimestamp: of.createTimestamp,
-      }
+      const fields = { stateEpoch, startOffset: of.startOffset, createTimestamp: of.createTimestamp }
       const command = newStateCommand(StateCommandKind.INITIALIZE, { ...of, groupId }, fields)
       return resultOf(of, outcomeOf((await this.#client.send(command)).errorCode))
     })
     return Promise.all(initialized)
   }
 
-  async summarize(
-    groupId: string,
-    partitions: readonly ShareTopicPartition[],
-  ): Promise<ShareStateSummary[]> {
+  async summarize(groupId: string, partitions: readonly ShareTopicPartition[]): Promise<ShareStateSummary[]> {
     const results = await this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions)
     return results.map(({ errorCode, states }, i) => {
-      const { startOffset, leaderEpoch, stateEpoch, createTimestamp, deliveryCompleteCount } =
-        states[0] ?? NO_STATE
+      const { startOffset, leaderEpoch, stateEpoch, createTimestamp, deliveryCompleteCount } = states[0] ?? NO_STATE
       return {
         ...resultOf(partitions[i]!, outcomeOf(errorCode)),
         ...{ startOffset, leaderEpoch, stateEpoch, createTimestamp },
@@ -79,20 +71,15 @@ export class ShareStateAdmin implements ShareStatePort {
     stateEpoch: number,
     partitions: readonly ObservedSharePartition[],
   ): Promise<ShareStateResult[]> {
-    const results = await this.#sendToEach(
-      StateCommandKind.DELETE,
-      groupId,
-      partitions,
-      ({ createTimestamp }) => ({ stateEpoch, createTimestamp }),
-    )
+    const results = await this.#sendToEach(StateCommandKind.DELETE, groupId, partitions, ({ createTimestamp }) => ({
+      stateEpoch,
+      createTimestamp,
+    }))
     return results.map(({ errorCode }, i) => resultOf(partitions[i]!, outcomeOf(errorCode)))
   }
 
   /** The states of the given partitions, or of all that the group has. Fails as a whole. */
-  async list(
-    groupId: string,
-    partitions?: readonly ShareTopicPartition[],
-  ): Promise<StateCommandResult> {
+  async list(groupId: string, partitions?: readonly ShareTopicPartition[]): Promise<StateCommandResult> {
     const results = await (partitions === undefined
       ? this.#sendToAllShards(groupId)
       : this.#sendToEach(StateCommandKind.SUMMARIZE, groupId, partitions))
@@ -105,9 +92,7 @@ export class ShareStateAdmin implements ShareStatePort {
     if (absent !== undefined) return [absent]
     const id = { groupId, topicId: ZERO_UUID, partition: -1 }
     const length = this.#cluster.stateTopic()?.partitionCount ?? 0
-    return this.#sendAll(
-      Array.from({ length }, (_, shard) => newStateCommand(StateCommandKind.LIST, id, { shard })),
-    )
+    return this.#sendAll(Array.from({ length }, (_, shard) => newStateCommand(StateCommandKind.LIST, id, { shard })))
   }
 
   async #sendToEach<Partition extends ShareTopicPartition>(
@@ -118,9 +103,7 @@ export class ShareStateAdmin implements ShareStatePort {
   ): Promise<StateCommandResult[]> {
     const absent = await this.#resultWithoutTopic()
     if (absent !== undefined) return partitions.map(() => absent)
-    return this.#sendAll(
-      partitions.map((of) => newStateCommand(kind, { ...of, groupId }, fieldsOf?.(of))),
-    )
+    return this.#sendAll(partitions.map((of) => newStateCommand(kind, { ...of, groupId }, fieldsOf?.(of))))
   }
 
   #sendAll(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
@@ -130,23 +113,18 @@ export class ShareStateAdmin implements ShareStatePort {
   /** Undefined if the state topic exists. Its absence proves that there is no state only once this node's metadata is current. */
   async #resultWithoutTopic(): Promise<StateCommandResult | undefined> {
     if (this.#cluster.stateTopic() !== undefined) return undefined
-    if (!(await this.#cluster.catchUp()))
-      return bareStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
+    if (!(await this.#cluster.catchUp())) return bareStateResult(ErrorCode.COORDINATOR_NOT_AVAILABLE)
     return this.#cluster.stateTopic() === undefined ? bareStateResult(ErrorCode.NONE) : undefined
   }
 }
 
-function resultOf(
-  { topicId, partition }: ShareTopicPartition,
-  outcome: ShareOutcome,
-): ShareStateResult {
+function resultOf({ topicId, partition }: ShareTopicPartition, outcome: ShareOutcome): ShareStateResult {
   return { topicId, partition, ...outcome }
 }
 
 function outcomeOf(errorCode: ErrorCode): ShareOutcome {
   if (errorCode === ErrorCode.POLICY_VIOLATION) {
-    const message =
-      'The share coordinator has reached its limit of share partitions (chronik.share.partitions.max).'
+    const message = 'The share coordinator has reached its limit of share partitions (chronik.share.partitions.max).'
     return { errorCode, errorMessage: message }
   }
   return { errorCode, errorMessage: errorCode === ErrorCode.NONE ? null : errorMessage(errorCode) }

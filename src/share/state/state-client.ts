@@ -49,11 +49,7 @@ export class ShareStateClient {
   #retryTimer: Timer | undefined
   #closed = false
 
-  constructor(
-    env: Pick<Env, 'clock' | 'timers'>,
-    cluster: ShareCluster,
-    local: Pick<ShareCoordinator, 'execute'>,
-  ) {
+  constructor(env: Pick<Env, 'clock' | 'timers'>, cluster: ShareCluster, local: Pick<ShareCoordinator, 'execute'>) {
     this.#env = env
     this.#cluster = cluster
     this.#local = local
@@ -76,8 +72,7 @@ export class ShareStateClient {
     this.#closed = true
     this.#sendTimer?.cancel()
     this.#retryTimer?.cancel()
-    for (const { resolve } of [...this.#queue.splice(0), ...this.#retries.splice(0)])
-      resolve(UNAVAILABLE)
+    for (const { resolve } of [...this.#queue.splice(0), ...this.#retries.splice(0)]) resolve(UNAVAILABLE)
   }
 
   get #timeoutMs(): number {
@@ -98,9 +93,7 @@ export class ShareStateClient {
     for (const queued of this.#queue.splice(0)) {
       const { command } = queued
       const isRouted = command.shard >= 0 || topic === undefined
-      const shard = isRouted
-        ? command.shard
-        : this.#cluster.shardOf(sharePartitionKey(command), topic.partitionCount)
+      const shard = isRouted ? command.shard : this.#cluster.shardOf(sharePartitionKey(command), topic.partitionCount)
       const node = topic && this.#cluster.leaderOf({ topicId: topic.topicId, partition: shard })
       if (node === undefined || (this.#callsInFlight.get(node) ?? 0) >= CALLS_PER_NODE_MAX) {
         this.#retry(queued)
@@ -132,17 +125,13 @@ export class ShareStateClient {
   }
 
   /** No results: the node did not respond. */
-  async #execute(
-    node: NodeId,
-    commands: readonly StateCommand[],
-  ): Promise<readonly StateCommandResult[]> {
+  async #execute(node: NodeId, commands: readonly StateCommand[]): Promise<readonly StateCommandResult[]> {
     const { calls, nodeId } = this.#cluster
     if (node === nodeId || calls === undefined) return this.#local.execute(commands)
     try {
       const request = encodeVersioned(stateCallRequest, 0, { commands })
       const response = await calls.call(node, CallMethod.SHARE_STATE, request, this.#timeoutMs)
-      return decodeVersioned(stateCallResponse, response).value
-        .results as readonly StateCommandResult[]
+      return decodeVersioned(stateCallResponse, response).value.results as readonly StateCommandResult[]
     } catch (error) {
       if (error instanceof CallError) return []
       throw error

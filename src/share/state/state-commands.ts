@@ -3,17 +3,7 @@
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import { type ValueOf, versioned } from '../../protocol/message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64,
-  int8,
-  string,
-  struct,
-  uuid,
-} from '../../protocol/schema.ts'
+import { array, field, int16, int32, int64, int8, string, struct, uuid } from '../../protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
 import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
@@ -75,12 +65,7 @@ export const stateCallResponse = versioned({
   name: 'ShareStateResponse',
   versions: [0, 0],
   flexibleSince: 0,
-  fields: [
-    field(
-      'results',
-      array(struct([field('errorCode', int16), field('states', array(reportedState))])),
-    ),
-  ],
+  fields: [field('results', array(struct([field('errorCode', int16), field('states', array(reportedState))])))],
 })
 
 export type StateCommand = ValueOf<typeof stateCallRequest>['commands'][number]

@@ -5,11 +5,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ProtocolError } from '../../protocol/errors.ts'
-import {
-  decodeShareStateRecord,
-  encodeShareStateRecord,
-  type ShareStateRecord,
-} from './state-records.ts'
+import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 
 const FIXTURE = join(import.meta.dirname, 'fixtures', 'share-state-v0.json')
 const id = { groupId: 'workers', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
@@ -18,12 +14,7 @@ const batch = (firstOffset: number, lastOffset: number, deliveryState: number, r
 })
 const update = {
   ...{ snapshotEpoch: 1, leaderEpoch: 5, startOffset: 10, deliveryCompleteCount: 3 },
-  stateBatches: [
-    batch(10, 11, 0, 1_700_000_060_000),
-    batch(12, 13, 2),
-    batch(14, 14, 3),
-    batch(20, 20, 4),
-  ],
+  stateBatches: [batch(10, 11, 0, 1_700_000_060_000), batch(12, 13, 2), batch(14, 14, 3), batch(20, 20, 4)],
   totals: { redelivered: 9, archived: 2, deadLettered: 1 },
 }
 const times = { createTimestamp: 1_700_000_000_000, writeTimestamp: 1_700_000_001_000 }
@@ -42,10 +33,7 @@ test('the records of level 10 are read and written as they were', () => {
   }
   const fixture = JSON.parse(readFileSync(FIXTURE, 'utf8')) as [string, string | null][]
   const read = fixture.map(([key, value]) =>
-    decodeShareStateRecord({
-      key: Buffer.from(key, 'hex'),
-      value: value === null ? null : Buffer.from(value, 'hex'),
-    }),
+    decodeShareStateRecord({ key: Buffer.from(key, 'hex'), value: value === null ? null : Buffer.from(value, 'hex') }),
   )
   assert.deepEqual(read, RECORDS)
   assert.deepEqual(written, fixture)
@@ -53,8 +41,5 @@ test('the records of level 10 are read and written as they were', () => {
 
 test('state batches that overlap are refused', () => {
   const value = { ...update, stateBatches: [batch(10, 12, 0), batch(12, 13, 2)] }
-  assert.throws(
-    () => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value })),
-    ProtocolError,
-  )
+  assert.throws(() => decodeShareStateRecord(encodeShareStateRecord({ id, type: 'update', value })), ProtocolError)
 })

@@ -3,17 +3,7 @@
 
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, peekVersion, versioned } from '../../protocol/message.ts'
-import {
-  array,
-  field,
-  int16,
-  int32,
-  int64,
-  int8,
-  string,
-  struct,
-  uuid,
-} from '../../protocol/schema.ts'
+import { array, field, int16, int32, int64, int8, string, struct, uuid } from '../../protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { type DeliveryProgress, DeliveryState, type StateBatch } from './share-state.ts'
 
@@ -116,9 +106,7 @@ export function decodeShareStateRecord({ key, value }: KeyAndValue): ShareStateR
     : { id, type: 'update', value: checked(decodeVersioned(updateFormat, value).value) }
 }
 
-function checked<Value extends { readonly stateBatches: readonly StateBatch[] }>(
-  value: Value,
-): Value {
+function checked<Value extends { readonly stateBatches: readonly StateBatch[] }>(value: Value): Value {
   let next = 0
   for (const { firstOffset, lastOffset, deliveryState, deliveryCount } of value.stateBatches) {
     const isStored =

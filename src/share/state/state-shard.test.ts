@@ -38,20 +38,15 @@ async function shardRig(log = new ReplicatedLogDouble()) {
   }
   return {
     ...{ time, log, shard, metadata },
-    run: async (kind: number, fields: Partial<StateCommand> = {}) =>
-      errorName((await execute(kind, fields)).errorCode),
-    observed: async () => ({
-      createTimestamp: (await execute(SUMMARIZE)).states[0]!.createTimestamp,
-    }),
-    startOffset: async (partition = 0) =>
-      (await execute(SUMMARIZE, { partition })).states[0]?.startOffset,
+    run: async (kind: number, fields: Partial<StateCommand> = {}) => errorName((await execute(kind, fields)).errorCode),
+    observed: async () => ({ createTimestamp: (await execute(SUMMARIZE)).states[0]!.createTimestamp }),
+    startOffset: async (partition = 0) => (await execute(SUMMARIZE, { partition })).states[0]?.startOffset,
   }
 }
 
 test('only the leader that has read the current state may write it', async () => {
   const { run, startOffset, observed, metadata } = await shardRig()
-  const write = (stateEpoch: number, leaderEpoch: number) =>
-    run(WRITE, { stateEpoch, leaderEpoch, startOffset: 9 })
+  const write = (stateEpoch: number, leaderEpoch: number) => run(WRITE, { stateEpoch, leaderEpoch, startOffset: 9 })
   assert.equal(await run(READ, { leaderEpoch: 1 }), 'GROUP_ID_NOT_FOUND')
   await run(INITIALIZE, { stateEpoch: 4, startOffset: 2 })
   assert.equal(await write(4, 1), 'FENCED_LEADER_EPOCH')
@@ -61,10 +56,7 @@ test('only the leader that has read the current state may write it', async () =>
     ['FENCED_LEADER_EPOCH', 'FENCED_LEADER_EPOCH'],
   )
   assert.equal(await write(4, 2), 'NONE')
-  assert.deepEqual(
-    [await run(INITIALIZE, { stateEpoch: 4, startOffset: 2 }), await startOffset()],
-    ['NONE', 9],
-  )
+  assert.deepEqual([await run(INITIALIZE, { stateEpoch: 4, startOffset: 2 }), await startOffset()], ['NONE', 9])
   await run(INITIALIZE, { ...(await observed()), stateEpoch: 5, startOffset: 0 })
   const current = await observed()
   for (const stale of [
@@ -89,10 +81,7 @@ test('a repeated write is not confirmed before the first is committed', async ()
   log.autoCommit = false
   const writes = [1, 2].map(() => run(WRITE, { stateEpoch: 1, leaderEpoch: 1, startOffset: 9 }))
   await time.advance(5000)
-  assert.deepEqual(await Promise.all(writes), [
-    'COORDINATOR_NOT_AVAILABLE',
-    'COORDINATOR_NOT_AVAILABLE',
-  ])
+  assert.deepEqual(await Promise.all(writes), ['COORDINATOR_NOT_AVAILABLE', 'COORDINATOR_NOT_AVAILABLE'])
 })
 
 test('pruning passes only committed snapshots, and keeps every state', async () => {
@@ -100,8 +89,7 @@ test('pruning passes only committed snapshots, and keeps every state', async () 
   await run(INITIALIZE, { stateEpoch: 1, partition: 1, startOffset: 77 })
   await run(INITIALIZE, { stateEpoch: 1 })
   await run(READ, { leaderEpoch: 1 })
-  for (let offset = 1; offset <= 9; offset++)
-    await run(WRITE, { stateEpoch: 1, leaderEpoch: 1, startOffset: offset })
+  for (let offset = 1; offset <= 9; offset++) await run(WRITE, { stateEpoch: 1, leaderEpoch: 1, startOffset: offset })
   log.autoCommit = false
   await time.advance(PRUNE_MS + 6000)
   assert.equal(log.logStart, 0)

@@ -11,11 +11,7 @@ import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../
 import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-state.ts'
 import { DeliveryState } from './share-state.ts'
 import { bareStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
-import {
-  decodeShareStateRecord,
-  encodeShareStateRecord,
-  type ShareStateRecord,
-} from './state-records.ts'
+import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 import { afterStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
 
 export interface ShareStateShardOptions {
@@ -84,8 +80,7 @@ export class ShareStateShard {
     const { env, cluster, hasRoom } = this.#options
     const context = {
       nowMs: env.clock.nowMs(),
-      updatesPerSnapshot:
-        cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
+      updatesPerSnapshot: cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
       hasRoom,
     }
     const results: StateCommandResult[] = []
@@ -102,8 +97,7 @@ export class ShareStateShard {
   /** Removes the state of topics that no longer exist. */
   async removeDeletedTopics(): Promise<void> {
     const { cluster } = this.#options
-    const isUnknown = ({ id }: StoredShareState): boolean =>
-      cluster.topicById(id.topicId) === undefined
+    const isUnknown = ({ id }: StoredShareState): boolean => cluster.topicById(id.topicId) === undefined
     const unknown = [...(this.#tip?.all() ?? [])].filter(isUnknown)
     // This node's metadata may lag. The topic existed before its state did, so only its absence after catching up proves the deletion.
     if (unknown.length === 0 || !(await cluster.catchUp())) return
@@ -164,8 +158,7 @@ export class ShareStateShard {
     let settled: Promise<ErrorCode> | undefined
     for (let next = 0; next < items.length;) {
       const tip = this.#tip
-      if (tip === undefined)
-        return Promise.resolve(this.#shard.unavailable || ErrorCode.NOT_COORDINATOR)
+      if (tip === undefined) return Promise.resolve(this.#shard.unavailable || ErrorCode.NOT_COORDINATOR)
       const records: ShareStateRecord[] = []
       const before: (StoredShareState | undefined)[] = []
       for (let weight = 0; next < items.length && weight < BATCH_WEIGHT_MAX; next++) {
@@ -202,8 +195,7 @@ export class ShareStateShard {
   /** Each share partition has a committed snapshot at or above this offset, or a committed tombstone. */
   #oldestNeededOffset(): number {
     let oldest = this.#appliedTo
-    for (const { snapshotOffset } of this.#committed.all())
-      oldest = Math.min(oldest, snapshotOffset)
+    for (const { snapshotOffset } of this.#committed.all()) oldest = Math.min(oldest, snapshotOffset)
     return oldest
   }
 

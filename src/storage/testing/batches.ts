@@ -24,11 +24,7 @@ import {
 } from '../../records/batch-header.ts'
 import type { LogConfig } from '../store.ts'
 
-export const SMALL_LOG: LogConfig = {
-  segmentBytes: 16 * 1024,
-  segmentMs: 1_000_000_000,
-  indexIntervalBytes: 512,
-}
+export const SMALL_LOG: LogConfig = { segmentBytes: 16 * 1024, segmentMs: 1_000_000_000, indexIntervalBytes: 512 }
 
 /** Sizes at which every boundary is met often. */
 export const SMALL_STORE = {

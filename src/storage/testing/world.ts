@@ -129,10 +129,7 @@ export class World {
   }
 
   /** By default, at the feature level from which recovery keeps unsealed offset indexes. */
-  async openAtLevel(
-    options: Partial<OpenStoreOptions> = {},
-    level: number = Level.TRIMMED_INDEXES,
-  ): Promise<Store> {
+  async openAtLevel(options: Partial<OpenStoreOptions> = {}, level: number = Level.TRIMMED_INDEXES): Promise<Store> {
     const store = await this.open(options)
     await this.do(store.raiseLevel(level))
     return store

@@ -172,9 +172,7 @@ export class BucketFence {
       const lease = await this.#commit(metadata.lease, generation)
       if (lease === undefined) throw unavailable('the claim was not committed; try again')
       await publishMarker(store, lease, markers)
-      env.log.warn('the bucket was claimed for this cluster; any other copy of it is fenced', {
-        generation,
-      })
+      env.log.warn('the bucket was claimed for this cluster; any other copy of it is fenced', { generation })
       return this.#check({ renews: false })
     })
   }
@@ -191,8 +189,7 @@ export class BucketFence {
   #isCurrent(): boolean {
     const { env, metadata, renewMs } = this.#options
     if (this.#checked?.generation !== this.#generation) return false
-    if (this.#status === OPEN && metadata.supportsLease && metadata.lease === undefined)
-      return false
+    if (this.#status === OPEN && metadata.supportsLease && metadata.lease === undefined) return false
     const maxAgeMs = this.#status === WAITING ? renewMs / 2 : renewMs
     return env.clock.monotonicMs() - this.#checked.atMs < maxAgeMs
   }
@@ -271,9 +268,7 @@ export class BucketFence {
           return this.#conclude(OPEN, { atMs, generation: this.#generation })
         } catch (error) {
           if (!(error instanceof ObjectStoreError) || !isHeld || this.#isClosed) throw error
-          this.#quietLog.warn('the bucket lease could not be renewed; retrying', {
-            error: error.message,
-          })
+          this.#quietLog.warn('the bucket lease could not be renewed; retrying', { error: error.message })
           // The write may have taken long, so the next attempt lists again.
           hasWriteFailed = true
           continue
@@ -311,9 +306,7 @@ export class BucketFence {
       if (isOlder && (await objectProblem(store, foreign)) !== undefined) continue
       return { markers, lease, foreign }
     }
-    throw unavailable(
-      'the bucket lease could not be read: every listing of the bucket was out of date',
-    )
+    throw unavailable('the bucket lease could not be read: every listing of the bucket was out of date')
   }
 
   /** False: another node was first, or the outcome is unknown. */
@@ -325,18 +318,12 @@ export class BucketFence {
     return renewed !== undefined
   }
 
-  async #publish(
-    lease: BucketLease | undefined,
-    listed: readonly Marker[],
-  ): Promise<readonly Marker[]> {
+  async #publish(lease: BucketLease | undefined, listed: readonly Marker[]): Promise<readonly Marker[]> {
     this.#requireRunning()
     return lease === undefined ? listed : publishMarker(this.#options.store, lease, listed)
   }
 
-  async #commit(
-    replaced: BucketLease | undefined,
-    generation: number,
-  ): Promise<BucketLease | undefined> {
+  async #commit(replaced: BucketLease | undefined, generation: number): Promise<BucketLease | undefined> {
     const { env, metadata } = this.#options
     const id = Buffer.from(env.random.bytes(ID_BYTES)).toString('hex')
     const isDone = await metadata.change({ replaces: replaced?.ids[0] ?? null, generation, id })
@@ -366,9 +353,7 @@ export class BucketFence {
     this.#checked = checked
     if (status.state === before) return status
     if (status.state === 'fenced') {
-      log.error('this node is fenced from the bucket: it uploads and deletes nothing', {
-        reason: status.reason,
-      })
+      log.error('this node is fenced from the bucket: it uploads and deletes nothing', { reason: status.reason })
     } else if (status.state === 'waiting') {
       log.info('uploads wait until the bucket lease is renewed', {})
     } else log.info('this cluster holds the bucket lease', { generation: checked.generation })

@@ -51,5 +51,4 @@ export class DirectoryMark {
   }
 }
 
-const contentOf = (inode: number | undefined): string =>
-  `${JSON.stringify({ version: 1, inode })}\n`
+const contentOf = (inode: number | undefined): string => `${JSON.stringify({ version: 1, inode })}\n`

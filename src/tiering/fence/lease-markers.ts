@@ -38,10 +38,7 @@ export const newestGeneration = (markers: readonly Marker[]): number =>
   markers.reduce((newest, { generation }) => Math.max(newest, generation), 0)
 
 /** A marker of the newest generation that is not one of the lease's renewals. Older markers are superseded, whoever wrote them. */
-export function foreignMarker(
-  markers: readonly Marker[],
-  lease: BucketLease | undefined,
-): Marker | undefined {
+export function foreignMarker(markers: readonly Marker[], lease: BucketLease | undefined): Marker | undefined {
   const newest = newestGeneration(markers)
   const ownId = lease?.ids[lease.generation - newest]
   return markers.find(({ generation, id }) => generation === newest && id !== ownId)

@@ -19,13 +19,7 @@ import { TierLists } from '../tier-list.ts'
 
 const LOG = asLogId('dG9waWMtaWQtb2YtMTZiIQ-0')
 /** All bounds are met soon. */
-const LIMITS: TierLimits = {
-  batchBytes: 900,
-  batchSegments: 3,
-  listedSegments: 5,
-  pageSegments: 3,
-  garbage: 16,
-}
+const LIMITS: TierLimits = { batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 }
 
 export class CopyingWorld {
   readonly #random: Prng
@@ -96,10 +90,7 @@ export class CopyingWorld {
       await this.#time.advance(i < 10 ? 10_000 : 30_000)
     }
     this.#checkEnd()
-    await Promise.all([
-      ...this.#nodes.map(({ copying }) => copying.close()),
-      this.#time.advance(5000),
-    ])
+    await Promise.all([...this.#nodes.map(({ copying }) => copying.close()), this.#time.advance(5000)])
     assert.equal(this.#time.timerCount, 0, 'timers are left')
   }
 
@@ -167,10 +158,7 @@ export class CopyingWorld {
 
   // What must hold.
 
-  #segmentsOf(manifest: string): {
-    readonly segments: readonly TieredSegment[]
-    readonly objects: readonly string[]
-  } {
+  #segmentsOf(manifest: string): { readonly segments: readonly TieredSegment[]; readonly objects: readonly string[] } {
     const object = (name: string): Uint8Array => {
       const bytes = this.#store.objects.get(name)
       assert.ok(bytes !== undefined, `${name} is not there`)
@@ -178,9 +166,7 @@ export class CopyingWorld {
     }
     const { pages, segments } = decodeManifest(object(manifest), manifest)
     const all = [
-      ...pages.flatMap(({ name, from }) =>
-        decodePage(object(name), name).filter((segment) => segment.from >= from),
-      ),
+      ...pages.flatMap(({ name, from }) => decodePage(object(name), name).filter((segment) => segment.from >= from)),
       ...segments,
     ]
     for (const segment of all) {

@@ -22,10 +22,7 @@ export function tieredSegment(from: number, to: number): TieredSegment {
 }
 
 /** Of segments without a gap, as one epoch wrote them. */
-export function tieredManifest(
-  segments: readonly TieredSegment[],
-  others: Partial<Manifest> = {},
-): Manifest {
+export function tieredManifest(segments: readonly TieredSegment[], others: Partial<Manifest> = {}): Manifest {
   const start = segments[0]?.from ?? asOffset(0)
   return {
     clusterId: 'Y2x1c3Rlci1pZC1vZi0xNg',

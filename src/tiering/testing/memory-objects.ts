@@ -26,8 +26,7 @@ export class MemoryObjects implements ObjectStore {
   /** Each call, with its first name. */
   readonly calls: { readonly call: StoreCall; readonly name: string }[] = []
   /** Asked at each call; it may take its time. */
-  plan: (call: StoreCall, name: string) => Promise<Planned | undefined> | Planned | undefined =
-    () => undefined
+  plan: (call: StoreCall, name: string) => Promise<Planned | undefined> | Planned | undefined = () => undefined
 
   async put(name: string, body: ObjectBody): Promise<void> {
     await this.#doing('put', name, async () => {
@@ -57,15 +56,9 @@ export class MemoryObjects implements ObjectStore {
 
   async list(prefix: string, after = ''): Promise<ObjectList> {
     return this.#doing('list', prefix, () => {
-      const names = [...this.objects.keys()]
-        .filter((name) => name.startsWith(prefix) && name > after)
-        .toSorted()
+      const names = [...this.objects.keys()].filter((name) => name.startsWith(prefix) && name > after).toSorted()
       const listed = names.slice(0, LISTED_AT_ONCE)
-      const objects = listed.map((name) => ({
-        name,
-        bytes: this.objects.get(name)!.length,
-        modifiedMs: 0,
-      }))
+      const objects = listed.map((name) => ({ name, bytes: this.objects.get(name)!.length, modifiedMs: 0 }))
       return { objects, more: names.length > listed.length }
     })
   }

@@ -35,11 +35,7 @@ export class ReadingWorld {
   isFenced = false
 
   constructor(
-    options: {
-      readonly seed?: number
-      readonly config?: Partial<BrokerConfigs>
-      readonly partBytes?: number
-    } = {},
+    options: { readonly seed?: number; readonly config?: Partial<BrokerConfigs>; readonly partBytes?: number } = {},
   ) {
     this.simulation = new Simulation(options.seed ?? 1)
     this.host = this.simulation.host('node')
@@ -58,12 +54,7 @@ export class ReadingWorld {
   }
 
   recordsOf(log: TieredLogDouble): OlderRecords {
-    return this.reading.recordsOf({
-      id: log.id,
-      topic: () => 't',
-      state: () => log.state,
-      epochs: () => log.epochs,
-    })
+    return this.reading.recordsOf({ id: log.id, topic: () => 't', state: () => log.state, epochs: () => log.epochs })
   }
 
   do<T>(promise: Promise<T>): Promise<T> {

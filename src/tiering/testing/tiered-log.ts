@@ -1,12 +1,6 @@
 // Test support: a log of random batches in a few epochs, and the same log as objects of a bucket.
 
-import {
-  asLeaderEpoch,
-  asLogId,
-  asOffset,
-  type LeaderEpoch,
-  type Offset,
-} from '../../base/brand.ts'
+import { asLeaderEpoch, asLogId, asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { type BatchSummary, stampBatches } from '../../records/batch-header.ts'
@@ -70,9 +64,7 @@ export class TieredLogDouble {
     if (elected) this.elect()
     const epoch = this.epochs.last
     const value = Buffer.alloc(valueBytes, `${this.end} `)
-    const content = buildBatch(
-      Array.from({ length: records }, () => ({ key: null, value, timestampMs })),
-    )
+    const content = buildBatch(Array.from({ length: records }, () => ({ key: null, value, timestampMs })))
     const [summary] = stampBatches(content, this.end, epoch)
     const batch = { ...summary!, content, epoch }
     this.batches.push(batch)
@@ -99,17 +91,10 @@ export class TieredLogDouble {
     })
     const stem = `${TIERED_FOLDER}${String(from).padStart(20, '0')}-${this.epochs.last}-${this.#manifests}`
     const segment: TieredSegment = {
-      ...{
-        from,
-        to: this.end,
-        bytes: records.length,
-        firstTimestampMs: batches[0]!.maxTimestampMs,
-      },
+      ...{ from, to: this.end, bytes: records.length, firstTimestampMs: batches[0]!.maxTimestampMs },
       maxTimestampMs: Math.max(...batches.map(({ maxTimestampMs }) => maxTimestampMs)),
       ...{ records: `${stem}.log`, extras: `${stem}.extras` },
-      ...(aborted.length === 0
-        ? {}
-        : { aborted: { transactions: aborted.length, extrasBytes: extras.length } }),
+      ...(aborted.length === 0 ? {} : { aborted: { transactions: aborted.length, extrasBytes: extras.length } }),
     }
     // No Buffer: those share their memory with what is cut out of them.
     this.#objects.objects.set(segment.records, new Uint8Array(records))

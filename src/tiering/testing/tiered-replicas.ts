@@ -2,13 +2,7 @@
 // another one leads, and records get lost where somebody accepts that.
 
 import { assert } from '../../base/assert.ts'
-import {
-  asLeaderEpoch,
-  asOffset,
-  type LeaderEpoch,
-  type LogId,
-  type Offset,
-} from '../../base/brand.ts'
+import { asLeaderEpoch, asOffset, type LeaderEpoch, type LogId, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { baseOffsetAt, stampBatches, summarizeBatches } from '../../records/batch-header.ts'
 import { COMMITTED } from '../../replicated/commit-waiters.ts'
@@ -155,9 +149,7 @@ export class TieredReplicas {
   }
 
   get leader(): TieredReplica {
-    const found = this.replicas.find(
-      ({ role }) => role.kind === 'leader' && role.epoch === this.#epoch,
-    )
+    const found = this.replicas.find(({ role }) => role.kind === 'leader' && role.epoch === this.#epoch)
     assert(found !== undefined, 'a group without a leader')
     return found
   }
@@ -165,9 +157,7 @@ export class TieredReplicas {
   /** All batches from an offset on, up to another one. */
   bytes(from: Offset, to: Offset): Buffer {
     const batches = this.#entries.flatMap((entry) => ('batch' in entry ? [entry.batch] : []))
-    return Buffer.concat(
-      batches.filter((batch) => baseOffsetAt(batch, 0) >= from && baseOffsetAt(batch, 0) < to),
-    )
+    return Buffer.concat(batches.filter((batch) => baseOffsetAt(batch, 0) >= from && baseOffsetAt(batch, 0) < to))
   }
 
   append(records: number, payload: number): void {
@@ -183,8 +173,7 @@ export class TieredReplicas {
     const old = this.#epoch === 0 ? undefined : this.leader
     this.#following.add(replica)
     this.#replicate()
-    if (options.unheard === true && old !== undefined && old !== replica)
-      this.#following.delete(old)
+    if (options.unheard === true && old !== undefined && old !== replica) this.#following.delete(old)
     const epoch = asLeaderEpoch(++this.#epoch)
     this.#entries.push({ epoch })
     for (const other of this.#following) {

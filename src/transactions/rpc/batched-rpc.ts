@@ -49,10 +49,7 @@ export class BatchedRpcs {
   }
 
   /** Serves the RPC on this node, and returns the function that sends it to any node. */
-  open<Item, Result>(
-    spec: BatchedRpcSpec<Item, Result>,
-    handle: HandleItems<Item, Result>,
-  ): SendItem<Item, Result> {
+  open<Item, Result>(spec: BatchedRpcSpec<Item, Result>, handle: HandleItems<Item, Result>): SendItem<Item, Result> {
     this.#serve(spec, handle)
     const outboxes = new Map<NodeId, Outbox<Item, Result>>()
     const flush = (to: NodeId, outbox: Outbox<Item, Result>): void => {
@@ -111,10 +108,7 @@ export class BatchedRpcs {
     }
   }
 
-  #serve<Item, Result>(
-    spec: BatchedRpcSpec<Item, Result>,
-    handle: HandleItems<Item, Result>,
-  ): void {
+  #serve<Item, Result>(spec: BatchedRpcSpec<Item, Result>, handle: HandleItems<Item, Result>): void {
     const kinds = this.#servers.get(spec.method) ?? new Map()
     this.#servers.set(spec.method, kinds)
     assert(!kinds.has(spec.kind), 'an RPC is served twice')
@@ -166,10 +160,7 @@ export class BatchedRpcs {
 }
 
 /** At least one. */
-function countForFrame<Item, Result>(
-  spec: BatchedRpcSpec<Item, Result>,
-  { queued }: Outbox<Item, Result>,
-): number {
+function countForFrame<Item, Result>(spec: BatchedRpcSpec<Item, Result>, { queued }: Outbox<Item, Result>): number {
   let count = 0
   for (let bytes = 0; count < queued.length && bytes < FRAME_BYTES_MAX; count++) {
     bytes += spec.bytesOf(queued[count]!.item)

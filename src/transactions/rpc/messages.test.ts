@@ -3,13 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
-import {
-  type BatchedRpcSpec,
-  INQUIRY_RPC,
-  JOIN_RPC,
-  MARKER_RPC,
-  ORPHAN_CHECK_RPC,
-} from './messages.ts'
+import { type BatchedRpcSpec, INQUIRY_RPC, JOIN_RPC, MARKER_RPC, ORPHAN_CHECK_RPC } from './messages.ts'
 
 interface Fixture<Item, Result> {
   readonly address: readonly [method: number, kind: number]
@@ -77,9 +71,5 @@ test('a marker', () => {
 })
 
 test('an orphan check', () => {
-  check(ORPHAN_CHECK_RPC, {
-    address: [15, 1],
-    item: [3, '0000 02 00000003 00'],
-    result: [true, '0000 02 01 00'],
-  })
+  check(ORPHAN_CHECK_RPC, { address: [15, 1], item: [3, '0000 02 00000003 00'], result: [true, '0000 02 01 00'] })
 })

@@ -20,10 +20,7 @@ import {
   uuid,
 } from '../../protocol/schema.ts'
 
-type ItemList<Item> = MessageFormat<
-  { readonly items: readonly Item[] },
-  { readonly items: readonly Item[] }
->
+type ItemList<Item> = MessageFormat<{ readonly items: readonly Item[] }, { readonly items: readonly Item[] }>
 
 export interface BatchedRpcSpec<Item, Result> {
   readonly method: number
@@ -40,12 +37,7 @@ export interface BatchedRpcSpec<Item, Result> {
 function itemList<Item>(name: string, item: Type<Item>): ItemList<Item> {
   const fields = [field('items', array(item))] as const
   // The compiler can't infer a struct's type from a field that is still generic.
-  return versioned({
-    name,
-    versions: [0, 0],
-    flexibleSince: 0,
-    fields,
-  }) as unknown as ItemList<Item>
+  return versioned({ name, versions: [0, 0], flexibleSince: 0, fields }) as unknown as ItemList<Item>
 }
 
 const position = struct([field('coordinatorEpoch', int32), field('offset', int64)])
@@ -69,10 +61,7 @@ export const JOIN_RPC: BatchedRpcSpec<Out<typeof joinItem>, JoinRpcResult> = {
   request: itemList('TransactionJoinRequest', joinItem),
   response: itemList('TransactionJoinResponse', joinResult),
   bytesOf: ({ transactionalId, topic }) => 36 + transactionalId.length + topic.length,
-  unknown: {
-    errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
-    position: { coordinatorEpoch: -1, offset: -1 },
-  },
+  unknown: { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, position: { coordinatorEpoch: -1, offset: -1 } },
 }
 
 const openTransaction = struct([

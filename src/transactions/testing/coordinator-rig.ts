@@ -82,13 +82,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     nextProducerId: async () => nextProducerId++,
   }
   const ignore = (): void => {}
-  const logger: Logger = {
-    debug: ignore,
-    info: ignore,
-    warn: ignore,
-    error: assert.fail,
-    child: () => logger,
-  }
+  const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: assert.fail, child: () => logger }
   const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configTexts)) })
   const coordinator = new TransactionCoordinator({
@@ -107,22 +101,14 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     assert.equal(results.length, 1, 'the request is still waiting')
     return results[0]!
   }
-  const init = (id = 't', timeoutMs = 1_000) =>
-    coordinator.init(id, { timeoutMs, expected: undefined })
+  const init = (id = 't', timeoutMs = 1_000) => coordinator.init(id, { timeoutMs, expected: undefined })
   const add = (producer: ProducerIdAndEpoch, names: readonly string[], connectedAtMs = 0) => {
     const partitions = packPartitions(names.map((name) => [name, [0]]))
     const topicIds = names.map((name) => topics.get(name)!.topicId)
-    return coordinator.add(
-      't',
-      { ...producer, partitions, topicIds, clientVersion: 0 },
-      connectedAtMs,
-    )
+    return coordinator.add('t', { ...producer, partitions, topicIds, clientVersion: 0 }, connectedAtMs)
   }
   /** A new producer of the id `t`, with a transaction in these topics. */
-  const begin = async (
-    names: readonly string[],
-    timeoutMs?: number,
-  ): Promise<ProducerIdAndEpoch> => {
+  const begin = async (names: readonly string[], timeoutMs?: number): Promise<ProducerIdAndEpoch> => {
     const { producer } = await now(init('t', timeoutMs))
     assert.ok(producer !== undefined)
     assert.equal((await now(add(producer, names))).errorCode, ErrorCode.NONE)

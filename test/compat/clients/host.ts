@@ -71,15 +71,11 @@ export function check(condition: boolean, message: string): asserts condition {
 }
 
 export function equal(actual: unknown, expected: unknown, what: string): void {
-  if (!isDeepStrictEqual(actual, expected))
-    throw new Error(`${what}: expected ${show(expected)}, got ${show(actual)}`)
+  if (!isDeepStrictEqual(actual, expected)) throw new Error(`${what}: expected ${show(expected)}, got ${show(actual)}`)
 }
 
 function show(value: unknown): string {
-  return (
-    JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part)) ??
-    'undefined'
-  )
+  return JSON.stringify(value, (_, part: unknown) => (typeof part === 'bigint' ? String(part) : part)) ?? 'undefined'
 }
 
 export interface Request {
@@ -118,11 +114,8 @@ export function serve(handlers: Handlers): void {
 /** The message, where it was, and what lies below it: some clients bundle the errors of several brokers. */
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  const below =
-    error instanceof AggregateError ? error.errors : error.cause === undefined ? [] : [error.cause]
-  const at = (error.stack ?? '')
-    .split('\n')
-    .find((line) => /compat\/clients|dist\/|src\//.test(line))
+  const below = error instanceof AggregateError ? error.errors : error.cause === undefined ? [] : [error.cause]
+  const at = (error.stack ?? '').split('\n').find((line) => /compat\/clients|dist\/|src\//.test(line))
   const { stack: _, cause: __, errors: ___, ...more }: Record<string, unknown> = { ...error }
   const own = `${error.name}: ${error.message} (${at?.trim() ?? 'no stack'}) ${show(more)}`
   return [own, ...below.map(describe)].join(' | ').slice(0, 2000)

@@ -5,9 +5,7 @@ import kafkajs from 'kafkajs'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import snappy from 'snappyjs'
 
-const xerialMagic = Buffer.from([
-  0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1,
-])
+const xerialMagic = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0, 0, 0, 0, 1, 0, 0, 0, 1])
 const xerialBlockBytes = 32 * 1024
 
 interface Encoder {
@@ -34,8 +32,7 @@ export function xerialCompress(data: Buffer): Buffer {
 
 /** Takes both the framed form and one bare snappy block, which librdkafka sends. */
 export function xerialDecompress(data: Buffer): Buffer {
-  if (!data.subarray(0, 8).equals(xerialMagic.subarray(0, 8)))
-    return Buffer.from(snappy.uncompress(data))
+  if (!data.subarray(0, 8).equals(xerialMagic.subarray(0, 8))) return Buffer.from(snappy.uncompress(data))
   const parts: Buffer[] = []
   let at = 16
   while (at < data.length) {

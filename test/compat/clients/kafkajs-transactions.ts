@@ -36,9 +36,7 @@ export function transactionScenarios({
       }
       await producer.disconnect()
       equal(await committed(topic, 2), ['first', 'last'], 'committed records')
-      const [offsets] = await withAdmin((admin) =>
-        admin.fetchOffsets({ groupId: topic, topics: [topic] }),
-      )
+      const [offsets] = await withAdmin((admin) => admin.fetchOffsets({ groupId: topic, topics: [topic] }))
       equal(offsets?.partitions[0]?.offset, '1', 'the committed offset')
     },
 

@@ -39,12 +39,7 @@ async function produce(request: Request): Promise<number> {
 }
 
 function consumer(groupId: string): Consumer {
-  return kafka.consumer({
-    groupId,
-    sessionTimeout: 10_000,
-    heartbeatInterval: 500,
-    maxWaitTimeInMs: 200,
-  })
+  return kafka.consumer({ groupId, sessionTimeout: 10_000, heartbeatInterval: 500, maxWaitTimeInMs: 200 })
 }
 
 async function consume(request: Request): Promise<object[]> {
@@ -54,13 +49,9 @@ async function consume(request: Request): Promise<object[]> {
   await client.connect()
   await client.subscribe({ topic: request.topic, fromBeginning: true })
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(
-      () => reject(new Error(`${left} records did not come in 90 s`)),
-      90_000,
-    )
+    const timer = setTimeout(() => reject(new Error(`${left} records did not come in 90 s`)), 90_000)
     const eachBatch = async ({ batch }: { batch: kafkajs.Batch }): Promise<void> => {
-      for (const message of batch.messages)
-        digests[batch.partition]?.add(message.key, message.value)
+      for (const message of batch.messages) digests[batch.partition]?.add(message.key, message.value)
       left -= batch.messages.length
       if (left > 0) return
       clearTimeout(timer)
@@ -91,10 +82,7 @@ async function join({ member: name, topic, group }: Request): Promise<void> {
   const client = consumer(group)
   const received = new Received()
   members.set(name, { topic, group, client, received })
-  client.on(
-    client.events.GROUP_JOIN,
-    ({ payload }) => (received.assigned = payload.memberAssignment[topic] ?? []),
-  )
+  client.on(client.events.GROUP_JOIN, ({ payload }) => (received.assigned = payload.memberAssignment[topic] ?? []))
   client.on(client.events.REBALANCING, () => (received.assigned = []))
   await client.connect()
   await client.subscribe({ topic, fromBeginning: true })
@@ -108,16 +96,11 @@ async function commit({ member: name }: Request): Promise<Record<string, number>
   const { client, received, topic, group } = member(name)
   const offsets = received.assigned
     .filter((partition) => received.partitions[partition] !== undefined)
-    .map((partition) => ({
-      topic,
-      partition,
-      offset: String((received.partitions[partition]?.[1] ?? -1) + 1),
-    }))
+    .map((partition) => ({ topic, partition, offset: String((received.partitions[partition]?.[1] ?? -1) + 1) }))
   await client.commitOffsets(offsets)
   return withAdmin(async (admin) => {
     const [fetched] = await admin.fetchOffsets({ groupId: group, topics: [topic] })
-    const own =
-      fetched?.partitions.filter(({ partition }) => received.assigned.includes(partition)) ?? []
+    const own = fetched?.partitions.filter(({ partition }) => received.assigned.includes(partition)) ?? []
     return Object.fromEntries(own.map(({ partition, offset }) => [partition, Number(offset)]))
   })
 }
@@ -155,10 +138,7 @@ async function readAll(topic: string, count: number): Promise<kafkajs.KafkaMessa
   await client.connect()
   await client.subscribe({ topic, fromBeginning: true })
   await new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(
-      () => reject(new Error(`only ${messages.length} of ${count} records came`)),
-      20_000,
-    )
+    const timer = setTimeout(() => reject(new Error(`only ${messages.length} of ${count} records came`)), 20_000)
     const eachMessage = async ({ message }: { message: kafkajs.KafkaMessage }): Promise<void> => {
       messages.push(message)
       if (messages.length < count) return
@@ -175,31 +155,21 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
   topics_partitions_configs: (topic) =>
     withAdmin(async (admin) => {
       const configEntries = [{ name: 'retention.ms', value: '123456789' }]
-      equal(
-        await admin.createTopics({ topics: [{ topic, numPartitions: 2, configEntries }] }),
-        true,
-        'created',
-      )
+      equal(await admin.createTopics({ topics: [{ topic, numPartitions: 2, configEntries }] }), true, 'created')
       equal(await admin.createTopics({ topics: [{ topic }] }), false, 'created again')
       await admin.createPartitions({ topicPartitions: [{ topic, count: 5 }] })
       const metadata = await admin.fetchTopicMetadata({ topics: [topic] })
       equal(metadata.topics[0]?.partitions.length, 5, 'partitions')
       const resources = [{ type: ConfigResourceTypes.TOPIC, name: topic }]
-      const entries = (await admin.describeConfigs({ resources, includeSynonyms: true }))
-        .resources[0]?.configEntries
+      const entries = (await admin.describeConfigs({ resources, includeSynonyms: true })).resources[0]?.configEntries
       const retention = entries?.find(({ configName }) => configName === 'retention.ms')
       equal(retention?.configValue, '123456789', 'retention.ms')
       check((retention?.configSynonyms.length ?? 0) >= 1, 'retention.ms has synonyms')
       const change = [{ name: 'max.message.bytes', value: '2000000' }]
       const altered = { type: ConfigResourceTypes.TOPIC, name: topic, configEntries: change }
       await admin.alterConfigs({ validateOnly: false, resources: [altered] })
-      const after = (await admin.describeConfigs({ resources, includeSynonyms: false }))
-        .resources[0]?.configEntries
-      equal(
-        after?.find(({ configName }) => configName === 'max.message.bytes')?.configValue,
-        '2000000',
-        'altered',
-      )
+      const after = (await admin.describeConfigs({ resources, includeSynonyms: false })).resources[0]?.configEntries
+      equal(after?.find(({ configName }) => configName === 'max.message.bytes')?.configValue, '2000000', 'altered')
       check((await admin.listTopics()).includes(topic), 'the topic is listed')
       const cluster = await admin.describeCluster()
       equal(cluster.brokers.length, 1, 'brokers')
@@ -229,20 +199,13 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
     withAdmin(async (admin) => {
       await admin.createTopics({ topics: [{ topic, numPartitions: 1 }] })
       const startMs = 1_700_000_000_000
-      const stamp = (_: unknown, i: number): Message => ({
-        value: String(i),
-        timestamp: String(startMs + i * 1000),
-      })
+      const stamp = (_: unknown, i: number): Message => ({ value: String(i), timestamp: String(startMs + i * 1000) })
       await send(topic, Array.from({ length: 100 }, stamp))
       const found = await admin.fetchTopicOffsetsByTimestamp(topic, startMs + 41_001)
       equal(found, [{ partition: 0, offset: '42' }], 'offset for a time')
       await admin.deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: '10' }] })
       const ends = await admin.fetchTopicOffsets(topic)
-      equal(
-        ends,
-        [{ partition: 0, offset: '100', high: '100', low: '10' }],
-        'offsets after deleting records',
-      )
+      equal(ends, [{ partition: 0, offset: '100', high: '100', low: '10' }], 'offsets after deleting records')
       equal((await readAll(topic, 90))[0]?.offset, '10', 'first offset left')
     }),
 

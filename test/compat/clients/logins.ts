@@ -77,11 +77,7 @@ const byPlatformatic: Library = {
       await producer.close()
     }
     const consumer = new Consumer({ ...options, groupId: group, maxWaitTime: 200 })
-    const stream = await consumer.consume({
-      topics: [topic],
-      mode: 'committed',
-      fallbackMode: 'earliest',
-    })
+    const stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
     await within(patienceMs, (resolve, reject) => {
       stream.on('error', reject)
       stream.on('data', (message) => {
@@ -112,10 +108,7 @@ function platformaticFor(access: Access) {
   }
 }
 
-function within(
-  ms: number,
-  begin: (resolve: () => void, reject: (error: unknown) => void) => void,
-): Promise<void> {
+function within(ms: number, begin: (resolve: () => void, reject: (error: unknown) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`not within ${ms} ms`)), ms)
     const end = (): void => {
@@ -139,10 +132,7 @@ async function steadily(forMs: number, write: () => Promise<unknown>): Promise<n
   return count
 }
 
-const libraries: Readonly<Record<string, Library>> = {
-  kafkajs: byKafkajs,
-  platformatic: byPlatformatic,
-}
+const libraries: Readonly<Record<string, Library>> = { kafkajs: byKafkajs, platformatic: byPlatformatic }
 const library = libraries[process.argv[2] ?? '']
 check(library !== undefined, 'usage: logins.ts kafkajs|platformatic')
 

@@ -44,11 +44,7 @@ export function transactionScenarios({
       await input.send({ messages: [{ topic, value: Buffer.from('aborted') }] })
       await input.commit()
       const consumer = new Consumer({ ...base, groupId: topic, maxWaitTime: 200 })
-      const stream = await consumer.consume({
-        topics: [topic],
-        mode: 'earliest',
-        autocommit: false,
-      })
+      const stream = await consumer.consume({ topics: [topic], mode: 'earliest', autocommit: false })
       for await (const message of stream) {
         const value = String(message.value)
         const transaction = await begin(producer, output, value)

@@ -38,13 +38,7 @@ interface Member {
 type Take = (partition: number, offset: number, key: Buffer | null, value: Buffer | null) => void
 
 async function open(topic: string, groupId: string, take: Take) {
-  const consumer = new Consumer({
-    ...base,
-    groupId,
-    sessionTimeout: 10_000,
-    heartbeatInterval: 500,
-    maxWaitTime: 200,
-  })
+  const consumer = new Consumer({ ...base, groupId, sessionTimeout: 10_000, heartbeatInterval: 500, maxWaitTime: 200 })
   const stream = await consumer.consume({
     topics: [topic],
     mode: 'committed',
@@ -53,9 +47,7 @@ async function open(topic: string, groupId: string, take: Take) {
   })
   let failure: Error | undefined
   stream.on('error', (error) => (failure = error))
-  stream.on('data', ({ partition, offset, key, value }) =>
-    take(partition, Number(offset), key, value),
-  )
+  stream.on('data', ({ partition, offset, key, value }) => take(partition, Number(offset), key, value))
   return { consumer, stream, failed: () => failure }
 }
 
@@ -93,9 +85,7 @@ function assigned({ consumer, topic }: Member): number[] {
 
 async function join({ member: name, topic, group }: Request): Promise<void> {
   const received = new Received()
-  const { consumer, stream } = await open(topic, group, (partition, offset) =>
-    received.add(partition, offset),
-  )
+  const { consumer, stream } = await open(topic, group, (partition, offset) => received.add(partition, offset))
   members.set(name, { topic, consumer, stream, received })
 }
 
@@ -107,9 +97,7 @@ function status({ member: name }: Request): object {
 
 async function commit({ member: name }: Request): Promise<Record<string, number>> {
   const found = member(name)
-  const own = assigned(found).filter(
-    (partition) => found.received.partitions[partition] !== undefined,
-  )
+  const own = assigned(found).filter((partition) => found.received.partitions[partition] !== undefined)
   const offsets = own.map((partition) => ({
     topic: found.topic,
     partition,
@@ -117,9 +105,7 @@ async function commit({ member: name }: Request): Promise<Record<string, number>
     leaderEpoch: -1,
   }))
   await found.consumer.commit({ offsets })
-  const listed = await found.consumer.listCommittedOffsets({
-    topics: [{ topic: found.topic, partitions: own }],
-  })
+  const listed = await found.consumer.listCommittedOffsets({ topics: [{ topic: found.topic, partitions: own }] })
   const committed = listed.get(found.topic) ?? []
   return Object.fromEntries(own.map((partition) => [partition, Number(committed[partition])]))
 }
@@ -157,9 +143,7 @@ interface Got {
 
 async function readAll(topic: string, count: number): Promise<Got[]> {
   const got: Got[] = []
-  const { consumer } = await open(topic, `${topic}-read`, (_, offset, key, value) =>
-    got.push({ offset, key, value }),
-  )
+  const { consumer } = await open(topic, `${topic}-read`, (_, offset, key, value) => got.push({ offset, key, value }))
   const endMs = Date.now() + 20_000
   while (got.length < count) {
     check(Date.now() < endMs, `only ${got.length} of ${count} records came`)
@@ -175,21 +159,14 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
   topics_partitions_configs: (topic) =>
     withAdmin(async (admin) => {
       const configs = [{ name: 'retention.ms', value: '123456789' }]
-      const created = await admin.createTopics({
-        topics: [topic],
-        partitions: 2,
-        replicas: 1,
-        configs,
-      })
+      const created = await admin.createTopics({ topics: [topic], partitions: 2, replicas: 1, configs })
       equal(created[0]?.partitions, 2, 'partitions of the answer')
       check((created[0]?.id ?? '').length > 0, 'the topic has an id')
       const assignments = [{ brokerIds: [1] }, { brokerIds: [1] }, { brokerIds: [1] }]
       await admin.createPartitions({ topics: [{ name: topic, count: 5, assignments }] })
       const metadata = await admin.metadata({ topics: [topic] })
       equal(metadata.topics.get(topic)?.partitions.length, 5, 'partitions')
-      const resources = [
-        { resourceType: topicResource, resourceName: topic, configurationKeys: null },
-      ] as const
+      const resources = [{ resourceType: topicResource, resourceName: topic, configurationKeys: null }] as const
       const describe = async (): Promise<Map<string, string | null>> => {
         const described = await admin.describeConfigs({ resources: [...resources] })
         return new Map(described[0]?.configs.map(({ name, value }) => [name, value ?? null]))
@@ -211,12 +188,7 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
     await withAdmin((admin) => admin.createTopics({ topics: [topic], partitions: 1, replicas: 1 }))
     const key = Buffer.from(Array.from({ length: 256 }, (_, i) => i))
     await send([
-      {
-        topic,
-        key,
-        value: Buffer.from('v'),
-        headers: new Map([[Buffer.from('a'), Buffer.from('1')]]),
-      },
+      { topic, key, value: Buffer.from('v'), headers: new Map([[Buffer.from('a'), Buffer.from('1')]]) },
       { topic, value: Buffer.from('no key') },
       { topic, key: Buffer.from('empty'), value: Buffer.alloc(0) },
     ])
@@ -231,13 +203,7 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
       await admin.createTopics({ topics: [topic], partitions: 1, replicas: 1 })
       const start = 1_700_000_000_000n
       const value = Buffer.from('x')
-      await send(
-        Array.from({ length: 100 }, (_, i) => ({
-          topic,
-          value,
-          timestamp: start + BigInt(i) * 1000n,
-        })),
-      )
+      await send(Array.from({ length: 100 }, (_, i) => ({ topic, value, timestamp: start + BigInt(i) * 1000n })))
       const find = async (timestamp: bigint): Promise<bigint | undefined> => {
         const listed = await admin.listOffsets({
           topics: [{ name: topic, partitions: [{ partitionIndex: 0, timestamp }] }],
@@ -261,18 +227,11 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
       await send([{ topic, value: Buffer.from('a') }])
       const groupId = `${topic}-offsets`
       const partitionOffsets = [{ partition: 0, offset: 1n }]
-      await admin.alterConsumerGroupOffsets({
-        groupId,
-        topics: [{ name: topic, partitionOffsets }],
-      })
+      await admin.alterConsumerGroupOffsets({ groupId, topics: [{ name: topic, partitionOffsets }] })
       const listed = await admin.listConsumerGroupOffsets({ groups: [groupId] })
       equal(listed[0]?.topics[0]?.partitions[0]?.committedOffset, 1n, 'offset set by the admin')
       check((await admin.listGroups()).has(groupId), 'the group is listed')
-      equal(
-        (await admin.describeGroups({ groups: [groupId] })).get(groupId)?.protocolType,
-        '',
-        'protocol type',
-      )
+      equal((await admin.describeGroups({ groups: [groupId] })).get(groupId)?.protocolType, '', 'protocol type')
       await admin.deleteGroups({ groups: [groupId] })
       check(!(await admin.listGroups()).has(groupId), 'the group is gone')
     }),
@@ -283,10 +242,7 @@ const scenarios: Record<string, (topic: string) => Promise<void>> = {
       await send([{ topic, value: Buffer.alloc(1000) }])
       const described = await admin.describeLogDirs({ topics: [{ name: topic, partitions: [0] }] })
       const partition = described[0]?.results[0]?.topics[0]?.partitions[0]
-      check(
-        Number(partition?.partitionSize) > 1000,
-        `partition size ${String(partition?.partitionSize)}`,
-      )
+      check(Number(partition?.partitionSize) > 1000, `partition size ${String(partition?.partitionSize)}`)
     }),
 
   ...transactionScenarios({ base, withAdmin, readAll }),

@@ -108,9 +108,7 @@ export async function askAboutQuotas(bootstrap: string): Promise<void> {
     equal(await alter(entity, changes), error, JSON.stringify([entity, changes]))
   }
   for (const [asked, strict, error, found] of described) {
-    const components = asked.map(([entityType, matchType, match]) => ({
-      ...{ entityType, matchType, match },
-    }))
+    const components = asked.map(([entityType, matchType, match]) => ({ ...{ entityType, matchType, match } }))
     const answer = await client.send(APIS.DescribeClientQuotas, 1, { components, strict })
     const got = [answer.errorCode, answer.entries?.length ?? 0]
     equal(got, [error, found], JSON.stringify([asked, strict]))

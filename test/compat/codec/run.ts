@@ -15,11 +15,7 @@ import { KAFKA_ERRORS } from '../../../src/protocol/error-codes.ts'
 import { join, type MessageFormat } from '../../../src/protocol/message.ts'
 import { MESSAGES, versionsOf } from '../../../src/protocol/testing/catalogue.ts'
 import { generate, type Size } from '../../../src/protocol/testing/generate.ts'
-import {
-  fromKafkaJson,
-  toKafkaJson,
-  withRecordSizes,
-} from '../../../src/protocol/testing/kafka-json.ts'
+import { fromKafkaJson, toKafkaJson, withRecordSizes } from '../../../src/protocol/testing/kafka-json.ts'
 import { seeded } from '../../../src/protocol/testing/random.ts'
 import { commandLine } from '../../../tools/command-line.ts'
 import { writeFixtures, type Vector } from './fixtures.ts'
@@ -40,12 +36,7 @@ function kafkaVersion(message: AnyMessage, version: number): number | undefined 
   return version
 }
 
-async function compareCase(
-  oracle: Oracle,
-  message: AnyMessage,
-  version: number,
-  value: unknown,
-): Promise<Vector> {
+async function compareCase(oracle: Oracle, message: AnyMessage, version: number, value: unknown): Promise<Vector> {
   const ours = join(message.encode(value, version))
   const json = toKafkaJson(message.node, value, version)
   const kafka = kafkaVersion(message, version)
@@ -70,12 +61,7 @@ async function compareMessage(
       const seed = options.seed + i
       const value = generate(message, version, seeded(seed * 1000 + version), options.size)
       const compared = compareCase(oracle, message, version, value).catch((error: unknown) => {
-        throw new Error(
-          `${message.name} v${version} differs; --only ${message.name} --seed ${seed}`,
-          {
-            cause: error,
-          },
-        )
+        throw new Error(`${message.name} v${version} differs; --only ${message.name} --seed ${seed}`, { cause: error })
       })
       vectors.push(compared)
     }

@@ -21,9 +21,7 @@ export function workerProperties(options: WorkerOptions, ...more: string[]): str
     'plugin.discovery=service_load',
     'offset.flush.interval.ms=1000',
     'offset.storage.partitions=3',
-    ...['key', 'value'].map(
-      (part) => `${part}.converter=org.apache.kafka.connect.storage.StringConverter`,
-    ),
+    ...['key', 'value'].map((part) => `${part}.converter=org.apache.kafka.connect.storage.StringConverter`),
     ...['offset', 'config', 'status'].flatMap((name) => [
       `${name}.storage.topic=${options.groupId}-${name}`,
       `${name}.storage.replication.factor=${options.replicationFactor}`,

@@ -20,9 +20,7 @@ export async function javaProgram(
   const here = (name: string): string => path.join(import.meta.dirname, name)
   if (!main.includes('.')) {
     const options = [...SMALL_JVM.map((flag) => `-J${flag}`), '-proc:none', '-d', classes]
-    await runOk('javac', [...options, ...classPath, here(`${main}.java`)], {
-      timeoutMs: 300_000,
-    })
+    await runOk('javac', [...options, ...classPath, here(`${main}.java`)], { timeoutMs: 300_000 })
   }
   const options = [
     ...SMALL_JVM,
@@ -32,6 +30,5 @@ export async function javaProgram(
     '--add-opens=java.base/sun.nio.ch=ALL-UNNAMED', // for Spark
   ]
   const env = { ...process.env, SPARK_LOCAL_IP: '127.0.0.1' }
-  return (...args) =>
-    new Program(context, 'java', [...options, ...classPath, main, ...args], { env })
+  return (...args) => new Program(context, 'java', [...options, ...classPath, main, ...args], { env })
 }

@@ -9,33 +9,21 @@ const kafka = (name: string, version = '4.4.0'): string => `org.apache.kafka:${n
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
 const debezium = (name: string): string => `io.debezium:${name}:3.7.1.Final`
 const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
-const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map(
-  (name) => `org.apache.logging.log4j:${name}:2.25.1`,
-)
+const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map((name) => `org.apache.logging.log4j:${name}:2.25.1`)
 
 /** Maven coordinates. docs/ecosystem.md names these versions. */
 const libraries = {
   streams: [kafka('kafka-clients'), kafka('kafka-streams'), ...LOG4J],
   // The file connectors work only with the Connect of their own version.
-  connect: [
-    ...['kafka-clients', 'connect-runtime', 'connect-file'].map((name) => kafka(name, '4.3.1')),
-    ...LOG4J,
-  ],
-  mirror: [
-    ...['kafka-clients', 'connect-runtime', 'connect-mirror'].map((name) => kafka(name, '4.3.0')),
-    ...LOG4J,
-  ],
+  connect: [...['kafka-clients', 'connect-runtime', 'connect-file'].map((name) => kafka(name, '4.3.1')), ...LOG4J],
+  mirror: [...['kafka-clients', 'connect-runtime', 'connect-mirror'].map((name) => kafka(name, '4.3.0')), ...LOG4J],
   'oldest-kafka': [kafka('kafka_2.13', '2.8.2'), 'org.slf4j:slf4j-simple:1.7.30'],
   flink: [
     ...['flink-clients', 'flink-streaming-java', 'flink-connector-base'].map(flink),
     'org.apache.flink:flink-connector-kafka:5.0.0-2.2',
     'org.slf4j:slf4j-simple:1.7.36',
   ],
-  spring: [
-    kafka('kafka-clients'),
-    'org.springframework.kafka:spring-kafka:4.2.0',
-    'org.slf4j:slf4j-simple:2.0.17',
-  ],
+  spring: [kafka('kafka-clients'), 'org.springframework.kafka:spring-kafka:4.2.0', 'org.slf4j:slf4j-simple:2.0.17'],
   debezium: ['debezium-embedded', 'debezium-connector-postgres'].map(debezium),
   spark: ['spark-sql', 'spark-sql-kafka-0-10'].map(spark),
 }

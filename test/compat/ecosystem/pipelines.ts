@@ -86,7 +86,6 @@ export async function springPipeline(context: Context): Promise<Pipeline> {
     kills: 4,
     instances: 2,
     partitions: 4,
-    start: ({ bootstrap, input, output }, instance) =>
-      java(bootstrap, input, output, `copy-${instance}-`),
+    start: ({ bootstrap, input, output }, instance) => java(bootstrap, input, output, `copy-${instance}-`),
   }
 }

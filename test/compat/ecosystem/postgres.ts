@@ -18,8 +18,7 @@ export interface Postgres {
 }
 
 export async function startPostgres(context: Context): Promise<Postgres> {
-  const binary = (name: string): string =>
-    path.join(VERSIONS, readdirSync(VERSIONS)[0] ?? '', 'bin', name)
+  const binary = (name: string): string => path.join(VERSIONS, readdirSync(VERSIONS)[0] ?? '', 'bin', name)
   const isThere = () => Promise.resolve(existsSync(VERSIONS) && existsSync(binary('initdb')))
   const missing = await orInstall(isThere, ['postgresql'])
   if (missing !== undefined) throw new Error(missing)

@@ -107,9 +107,7 @@ class KillRun {
     for (let turn = 0; counts.node + counts.instance < this.#pipeline.kills; turn++) {
       const victims = VICTIMS[turn % VICTIMS.length]!
       await sleep(Math.random() * 1000)
-      await Promise.all(
-        victims.map((victim) => (victim === 'node' ? this.#killNode() : this.#killInstance())),
-      )
+      await Promise.all(victims.map((victim) => (victim === 'node' ? this.#killNode() : this.#killInstance())))
       await this.#catchUp(`kill ${counts.node + counts.instance} (${victims.join(' and ')})`)
     }
   }
@@ -146,14 +144,7 @@ class KillRun {
   async #createTopic(topic: string): Promise<void> {
     const chronik = path.join(import.meta.dirname, '../../../bin/chronik')
     const partitions = ['--partitions', String(this.#pipeline.partitions)]
-    await runOk(chronik, [
-      'topic',
-      'create',
-      topic,
-      ...partitions,
-      '--bootstrap',
-      this.#setup.bootstrap,
-    ])
+    await runOk(chronik, ['topic', 'create', topic, ...partitions, '--bootstrap', this.#setup.bootstrap])
   }
 
   #kcat(...args: string[]): Program {
@@ -226,8 +217,7 @@ class KillRun {
     for (const [instance, { hasEnded, output }] of this.#instances.entries()) {
       if (!hasEnded) continue
       // The bound stops a client that can never start.
-      const mayExit =
-        this.#pipeline.exitsOnErrors === true && ++this.#counts.exits <= 3 * this.#pipeline.kills
+      const mayExit = this.#pipeline.exitsOnErrors === true && ++this.#counts.exits <= 3 * this.#pipeline.kills
       check(mayExit, `instance ${instance} exited after ${after}\n${output.slice(-4000)}`)
       this.#start(instance)
     }

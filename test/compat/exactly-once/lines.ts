@@ -31,10 +31,7 @@ export function wordCounts(lines: readonly string[]): string[] {
 }
 
 /** Undefined if both have the same records, in the same order for each key. */
-export function firstDifference(
-  actual: readonly string[],
-  expected: readonly string[],
-): string | undefined {
+export function firstDifference(actual: readonly string[], expected: readonly string[]): string | undefined {
   const [found, wanted] = [Map.groupBy(actual, keyOf), Map.groupBy(expected, keyOf)]
   for (const key of new Set([...wanted.keys(), ...found.keys()])) {
     const [got, want] = [found.get(key) ?? [], wanted.get(key) ?? []]

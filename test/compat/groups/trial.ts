@@ -71,12 +71,10 @@ export class Trial {
     this.#producing = setInterval(() => {
       for (let i = 0; i < RECORDS_AT_ONCE; i++) {
         const value = valueOf(index++)
-        this.#producer
-          .send({ topic: TOPIC, partition: i % partitions, key: null, value: Buffer.from(value) })
-          .then(
-            (record) => this.produced.set(recordKey(record), value),
-            (error: unknown) => (this.#produceFailure ??= error),
-          )
+        this.#producer.send({ topic: TOPIC, partition: i % partitions, key: null, value: Buffer.from(value) }).then(
+          (record) => this.produced.set(recordKey(record), value),
+          (error: unknown) => (this.#produceFailure ??= error),
+        )
       }
     }, PRODUCE_EVERY_MS)
   }

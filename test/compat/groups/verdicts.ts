@@ -30,10 +30,7 @@ export function doubleOwners(events: readonly WorkerEvent[]): string[] {
   )
 }
 
-export function recordsWith(
-  type: WorkerEvent['type'],
-  events: readonly WorkerEvent[],
-): Set<string> {
+export function recordsWith(type: WorkerEvent['type'], events: readonly WorkerEvent[]): Set<string> {
   return new Set(events.filter((event) => event.type === type).map(recordKey))
 }
 
@@ -53,10 +50,7 @@ export function unfinishedRecords(
 }
 
 /** After a confirmed acceptance a record is not delivered, accepted again or dead-lettered. */
-export function revivedRecords(
-  events: readonly WorkerEvent[],
-  deadLetters: ReadonlySet<string>,
-): string[] {
+export function revivedRecords(events: readonly WorkerEvent[], deadLetters: ReadonlySet<string>): string[] {
   const violations: string[] = []
   const accepted = new Map<string, WorkerEvent>()
   for (const event of events.toSorted((a, b) => a.timeMs - b.timeMs)) {
@@ -70,9 +64,7 @@ export function revivedRecords(
     }
     const afterMs = event.timeMs - first.timeMs
     if (event.type === 'accepted' || (event.type === 'read' && afterMs > CLIENT_BUFFER_MS)) {
-      violations.push(
-        `${key} was ${event.type} by ${event.worker} ${afterMs} ms after ${first.worker} had accepted it`,
-      )
+      violations.push(`${key} was ${event.type} by ${event.worker} ${afterMs} ms after ${first.worker} had accepted it`)
     }
   }
   return violations
@@ -83,8 +75,7 @@ export function readsAfterAcceptance(events: readonly WorkerEvent[]): number {
   const accepted = events.filter(({ type }) => type === 'accepted')
   const acceptedMs = new Map(accepted.map((event) => [recordKey(event), event.timeMs]))
   return events.filter(
-    (event) =>
-      event.type === 'read' && event.timeMs > (acceptedMs.get(recordKey(event)) ?? Infinity),
+    (event) => event.type === 'read' && event.timeMs > (acceptedMs.get(recordKey(event)) ?? Infinity),
   ).length
 }
 

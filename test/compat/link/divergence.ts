@@ -4,8 +4,7 @@ import assert from 'node:assert/strict'
 import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
 import { dump, type Migration, produce } from './migration.ts'
 
-const values = (prefix: string, count: number): string[] =>
-  Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
+const values = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
 
 export async function stopOnDivergence(migration: Migration): Promise<void> {
   const { from, to, source } = migration

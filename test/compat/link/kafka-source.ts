@@ -64,15 +64,7 @@ export async function startKafkaSource(options: KafkaSourceOptions): Promise<Kaf
     mkdirSync(directory, { recursive: true })
     writeFileSync(file, [`log.dirs=${data}`, `dataDir=${data}`, ...lines, ''].join('\n'))
     if (isKraft && !existsSync(data)) {
-      await runOk('java', [
-        ...jvm,
-        'kafka.tools.StorageTool',
-        'format',
-        '-t',
-        CLUSTER_ID,
-        '-c',
-        file,
-      ])
+      await runOk('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
     }
     return directory
   }

@@ -10,11 +10,7 @@ import { dump, finish, ISOLATION_LEVELS, type Migration, produce } from './migra
 const COPY_KILLS = 36
 const PROMOTION_KILLS = 14
 const PARTITIONS = { codecs: 3, transactions: 2, trimmed: 1, growing: 1 }
-const COMPACTED = {
-  'cleanup.policy': 'compact',
-  'segment.ms': '1000',
-  'min.cleanable.dirty.ratio': '0.01',
-}
+const COMPACTED = { 'cleanup.policy': 'compact', 'segment.ms': '1000', 'min.cleanable.dirty.ratio': '0.01' }
 /** applications.py: eight producers write one record to each of three partitions. */
 const EARLY_RECORDS = 24
 
@@ -123,9 +119,7 @@ async function killBroker(migration: Migration, id: number, also?: Program): Pro
   await waitFor('the in-sync replicas of the source', 120_000, async () => {
     const { topics } = await migration.admin.fetchTopicMetadata()
     const partitions = topics.flatMap((topic) => topic.partitions)
-    return partitions.every(({ isr, replicas }) => isr.length === replicas.length)
-      ? true
-      : undefined
+    return partitions.every(({ isr, replicas }) => isr.length === replicas.length) ? true : undefined
   })
 }
 
@@ -148,9 +142,7 @@ async function compareDumps({ from, to }: Migration): Promise<void> {
 async function checkGroupResumes(migration: Migration, inSource: Program): Promise<void> {
   const readBy = ({ output }: Program): string[] => output.match(/^read \d+ \d+$/gm) ?? []
   const before = new Set(readBy(inSource))
-  const all = (await dump(migration.to, 'codecs')).map(
-    ([partition, offset]) => `read ${partition} ${offset}`,
-  )
+  const all = (await dump(migration.to, 'codecs')).map(([partition, offset]) => `read ${partition} ${offset}`)
   const unread = all.filter((line) => !before.has(line))
   assert.ok(before.size > 0 && unread.length > 0)
   const here = await migration.application('group', migration.to)

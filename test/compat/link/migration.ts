@@ -48,11 +48,7 @@ export class Migration {
   }
 
   /** In the source, with a replica on every broker, and broker 0 as the leader of partition 0. */
-  async createTopic(
-    topic: string,
-    partitions: number,
-    configs: Record<string, string> = {},
-  ): Promise<void> {
+  async createTopic(topic: string, partitions: number, configs: Record<string, string> = {}): Promise<void> {
     const { brokers } = this.source
     const replicaAssignment = Array.from({ length: partitions }, (_, partition) => ({
       partition,
@@ -112,11 +108,7 @@ export async function withMigration(
   const directory = mkdtempSync(path.join(context.directory, 'migration-'))
   const settings = ['log.cleaner.backoff.ms=500', 'auto.create.topics.enable=false']
   const source = await startKafkaSource({ ...kafka, directory, settings })
-  const nodes = new ClusterProcesses({
-    directory,
-    nodes: 3,
-    portBase: await context.freePorts(PORTS),
-  })
+  const nodes = new ClusterProcesses({ directory, nodes: 3, portBase: await context.freePorts(PORTS) })
   const migration = new Migration(context, source, nodes)
   try {
     await Promise.all([nodes.open(), migration.admin.connect()])
@@ -145,11 +137,7 @@ export async function dump(
 }
 
 /** Each line is `key:value`, or a value. */
-export async function produce(
-  bootstrap: string,
-  topic: string,
-  lines: readonly string[],
-): Promise<void> {
+export async function produce(bootstrap: string, topic: string, lines: readonly string[]): Promise<void> {
   const args = ['-P', '-K:', '-b', bootstrap, '-t', topic, '-X', 'enable.idempotence=true']
   await runOk('kcat', args, { input: `${lines.join('\n')}\n`, timeoutMs: COMMAND_TIMEOUT_MS })
 }

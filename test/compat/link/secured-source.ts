@@ -28,17 +28,11 @@ export interface SecuredSource {
 }
 
 /** Stops with the suite. */
-export async function startSecuredSource(
-  context: Context,
-  version: SourceVersion,
-): Promise<SecuredSource> {
+export async function startSecuredSource(context: Context, version: SourceVersion): Promise<SecuredSource> {
   const directory = path.join(context.directory, `secured-${version}`)
   mkdirSync(directory, { recursive: true })
   const file = (name: string, ...lines: readonly (string | Uint8Array)[]): string => {
-    writeFileSync(
-      path.join(directory, name),
-      lines.map((line) => Buffer.from(line).toString()).join('\n'),
-    )
+    writeFileSync(path.join(directory, name), lines.map((line) => Buffer.from(line).toString()).join('\n'))
     return path.join(directory, name)
   }
   const authority = new TestAuthority('authority')
@@ -56,11 +50,7 @@ export async function startSecuredSource(
   const kafka = await startKafkaSource({
     ...{ version, directory, brokers: 1 },
     moreListeners: Object.entries(addresses).map((pair) => pair.join('://')),
-    settings: [
-      ...brokerSettings(version),
-      ...store('key', broker.JKS, 'JKS'),
-      ...store('trust', ca, 'PEM'),
-    ],
+    settings: [...brokerSettings(version), ...store('key', broker.JKS, 'JKS'), ...store('trust', ca, 'PEM')],
   })
   context.afterSuite(() => kafka.close())
   const issuer = new UnsignedIssuer()
@@ -77,15 +67,8 @@ export async function startSecuredSource(
   const logins: Record<string, readonly string[]> = {
     plain: [...at('SASL_PLAINTEXT'), 'sasl.mechanism=PLAIN', `sasl.jaas.config=${PLAIN} ${user}`],
     'scram-256': [...tls, 'sasl.mechanism=SCRAM-SHA-256', `sasl.jaas.config=${SCRAM} ${user}`],
-    'scram-512': [
-      ...tls,
-      'sasl.mechanism=SCRAM-SHA-512',
-      `sasl.jaas.config=${SCRAM} \\\r\n  ${user}`,
-    ],
-    'oauth-unsecured': [
-      ...oauth,
-      `sasl.jaas.config=${OAUTH} unsecuredLoginStringClaim_sub="link";`,
-    ],
+    'scram-512': [...tls, 'sasl.mechanism=SCRAM-SHA-512', `sasl.jaas.config=${SCRAM} \\\r\n  ${user}`],
+    'oauth-unsecured': [...oauth, `sasl.jaas.config=${OAUTH} unsecuredLoginStringClaim_sub="link";`],
     'oauth-file': [...oauth, `${url}=file:${file('token', issuer.tokenFor('link'), '')}`],
     'oauth-java': [
       ...[...oauth, `${url}=${issuer.tokenUrl}`],
@@ -94,9 +77,7 @@ export async function startSecuredSource(
     ],
     'oauth-librdkafka': [
       ...[...oauth, `${url}=${issuer.tokenUrl}`],
-      ...['method=oidc', 'client.id=link', `client.secret=${PASSWORD}`].map(
-        (line) => `sasl.oauthbearer.${line}`,
-      ),
+      ...['method=oidc', 'client.id=link', `client.secret=${PASSWORD}`].map((line) => `sasl.oauthbearer.${line}`),
     ],
   }
   // As in Java, a JKS keystore does not make the issuer of its key trusted.
@@ -112,10 +93,7 @@ export async function startSecuredSource(
       ...store('trust', type === 'JKS' ? jksTruststore : location, type),
     ]
   }
-  const files = Object.entries(logins).map(([name, lines]) => [
-    name,
-    file(`${name}.properties`, ...lines),
-  ])
+  const files = Object.entries(logins).map(([name, lines]) => [name, file(`${name}.properties`, ...lines)])
   return { bootstrap: kafka.bootstrap, logins: Object.fromEntries(files) }
 }
 
@@ -134,16 +112,7 @@ const store = (kind: 'key' | 'trust', location: string, type: string): string[] 
 
 async function storesOf(PEM: string) {
   const [PKCS12, JKS] = [`${PEM}.p12`, `${PEM}.jks`]
-  await runOk('openssl', [
-    'pkcs12',
-    '-export',
-    '-in',
-    PEM,
-    '-out',
-    PKCS12,
-    '-passout',
-    `pass:${PASSWORD}`,
-  ])
+  await runOk('openssl', ['pkcs12', '-export', '-in', PEM, '-out', PKCS12, '-passout', `pass:${PASSWORD}`])
   await runOk('keytool', [
     ...['-J-XX:TieredStopAtLevel=1', '-importkeystore', '-noprompt'],
     ...['-srckeystore', PKCS12, '-srcstorepass', PASSWORD],

@@ -10,9 +10,7 @@ export const LOGIN_MS_MAX = 2_000
 /** Several logins long. */
 const STAY_MS = 7_000
 
-const names = (Object.keys(clientLogins) as LoginClientName[]).filter(
-  (name) => clientLogins[name].again,
-)
+const names = (Object.keys(clientLogins) as LoginClientName[]).filter((name) => clientLogins[name].again)
 
 export function againTest({ node, clients }: LoginBench): Test {
   const stay = async (name: LoginClientName, way: 'SCRAM-SHA-512' | 'OAUTHBEARER') => {
@@ -26,12 +24,8 @@ export function againTest({ node, clients }: LoginBench): Test {
       const before = node.log.length
       // The tokens are signed with a key that the node has not seen yet.
       node.tokens.provider.rotate('second')
-      await Promise.all(
-        names.flatMap((name) => [stay(name, 'SCRAM-SHA-512'), stay(name, 'OAUTHBEARER')]),
-      )
-      const tooLate =
-        node.log.slice(before).match(/^.*was received after the SASL session had expired.*$/gm) ??
-        []
+      await Promise.all(names.flatMap((name) => [stay(name, 'SCRAM-SHA-512'), stay(name, 'OAUTHBEARER')]))
+      const tooLate = node.log.slice(before).match(/^.*was received after the SASL session had expired.*$/gm) ?? []
       check(tooLate.length === 0, tooLate.join('\n'))
     },
   }

@@ -63,9 +63,6 @@ async function use(bench: LoginBench): Promise<void> {
   const some = `--topic ${CONSOLE} --group ${CONSOLE} --from-beginning --max-messages 1`
   equal(await toolWith(bench, file)(consumer, `${at} ${some}`), 'typed\n', 'on the console')
   const byCertificate = toolWith(bench, node.settingsFile('java', 'certificate', 'properties'))
-  const listed = await byCertificate(
-    TOPICS,
-    `--bootstrap-server ${node.bootstrapForCertificates} --list`,
-  )
+  const listed = await byCertificate(TOPICS, `--bootstrap-server ${node.bootstrapForCertificates} --list`)
   equal(listed.trim().split('\n'), ['java', CONSOLE], 'the topics that it may know')
 }

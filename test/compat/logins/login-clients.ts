@@ -90,15 +90,7 @@ class KcatLogin implements LoginClient {
       return runOk('kcat', all, { input: value, timeoutMs: patienceMs })
     }
     await kcat('-P', '-t', topic)
-    const { stdout } = await kcat(
-      '-q',
-      '-e',
-      '-X',
-      'auto.offset.reset=earliest',
-      '-G',
-      group,
-      topic,
-    )
+    const { stdout } = await kcat('-q', '-e', '-X', 'auto.offset.reset=earliest', '-G', group, topic)
     check(stdout.toString().split('\n').includes(value), 'the record did not come back')
   }
 

@@ -1,11 +1,7 @@
 // Who does not belong hears it soon, in words that a person understands, and the log of the node has the reason.
 
 import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
-import {
-  clientLogins,
-  type LoginClientName,
-  type LoginWay,
-} from '../../../tools/compatibility-logins.ts'
+import { clientLogins, type LoginClientName, type LoginWay } from '../../../tools/compatibility-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginBench } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'
@@ -42,18 +38,14 @@ export function refusalTests(bench: LoginBench): Test[] {
       wrong: { password: 'wrong' },
       says: /Authentication failed: the user, the password or the token is wrong/,
       others: OLD_WAY,
-      logged: [
-        /a SASL client was rejected .* reason="there is no such user, or the password is wrong"/,
-      ],
+      logged: [/a SASL client was rejected .* reason="there is no such user, or the password is wrong"/],
     },
     {
       name: 'an authority that the client does not trust',
       way: 'SCRAM-SHA-256',
       wrong: { authorities: elsewhere.authorities },
       says: /certificate verify failed|certificate in certificate chain|verify certificate|PKIX path/,
-      logged: [
-        /a TLS handshake with a client failed .* reason=".*alert .*(unknown ca|certificate)/,
-      ],
+      logged: [/a TLS handshake with a client failed .* reason=".*alert .*(unknown ca|certificate)/],
     },
     {
       name: 'an unknown user',
@@ -61,9 +53,7 @@ export function refusalTests(bench: LoginBench): Test[] {
       wrong: { user: 'nobody' },
       says: /Authentication failed: the user, the password or the token is wrong/,
       others: OLD_WAY,
-      logged: [
-        /a SASL client was rejected .* reason="there is no such user, or the password is wrong"/,
-      ],
+      logged: [/a SASL client was rejected .* reason="there is no such user, or the password is wrong"/],
     },
     {
       name: 'a certificate that the node does not trust',
@@ -78,9 +68,7 @@ export function refusalTests(bench: LoginBench): Test[] {
       wrong: { topic: 'elsewhere' },
       says: /not authori[sz]ed|authorization failed|AUTHORIZATION_FAILED/i,
       others: { 'kafka-python-2': /Failed to update metadata/ },
-      logged: names.map(
-        (name) => new RegExp(`authorization denied .* principal=User:${name} .*name=elsewhere`),
-      ),
+      logged: names.map((name) => new RegExp(`authorization denied .* principal=User:${name} .*name=elsewhere`)),
     },
   ]
   return refusals.map((refusal) => refusalTest(bench, refusal))
@@ -104,12 +92,7 @@ function refusalTest({ node, clients }: LoginBench, refusal: Refusal): Test {
   const { topic, ...differently } = wrong
   const hear = async (client: LoginClientName): Promise<string | undefined> => {
     const access = { ...node.accessOf(client, way), ...differently }
-    const asked = {
-      topic: topic ?? client,
-      group: client,
-      value: 'refused',
-      patienceMs: PATIENCE_MS,
-    }
+    const asked = { topic: topic ?? client, group: client, value: 'refused', patienceMs: PATIENCE_MS }
     const heard = await clients
       .get(client)
       ?.enter({ access, ...asked })

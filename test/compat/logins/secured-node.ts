@@ -81,9 +81,7 @@ export class SecuredNode {
       settings: [
         ...['--config', 'secure/node-1/chronik.toml'],
         ...listeners.flatMap((one) => ['--kafka', one]),
-        ...[...SETTINGS, `ssl.truststore.location=${this.authorities}`, ...settings].flatMap(
-          (one) => ['--set', one],
-        ),
+        ...[...SETTINGS, `ssl.truststore.location=${this.authorities}`, ...settings].flatMap((one) => ['--set', one]),
       ],
     })
     await this.#server.start()
@@ -120,10 +118,7 @@ export class SecuredNode {
 
   /** What somebody else has made for other nodes. */
   get elsewhere(): { readonly authorities: string; readonly certificate: string } {
-    return {
-      authorities: this.#file('elsewhere/authority.pem'),
-      certificate: this.#file('elsewhere/stranger.pem'),
-    }
+    return { authorities: this.#file('elsewhere/authority.pem'), certificate: this.#file('elsewhere/stranger.pem') }
   }
 
   /** One of those that the commands made. */

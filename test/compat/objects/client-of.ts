@@ -9,9 +9,7 @@ import { ACCESS_KEY, SECRET_KEY } from '../object-server.ts'
 /** The smallest part that S3 accepts. */
 export const PART_BYTES_MIN = 5 * 1024 * 1024
 
-export function clientOf(
-  own: Pick<S3Options, 'endpoint' | 'bucket'> & Partial<S3Options>,
-): S3Client {
+export function clientOf(own: Pick<S3Options, 'endpoint' | 'bucket'> & Partial<S3Options>): S3Client {
   const options: S3Options = {
     ...{ region: 'us-east-1', isInPath: true, prefix: '', checksum: 'md5', headers: {} },
     ...{ authorities: undefined, partBytes: PART_BYTES_MIN, pageObjects: 1000, ...own },

@@ -90,10 +90,7 @@ const ways: Readonly<Record<string, Partial<S3Options>>> = {
   'the bucket in the path': {},
   'the bucket in the host': { endpoint: `http://${DOMAIN}:${ports.plain}`, isInPath: false },
   MD5: { checksum: 'md5' },
-  TLS: {
-    endpoint: `https://127.0.0.1:${ports.encrypted}`,
-    authorities: authority.certificate,
-  },
+  TLS: { endpoint: `https://127.0.0.1:${ports.encrypted}`, authorities: authority.certificate },
 }
 
 for (const [name, options] of Object.entries(ways)) {
@@ -113,21 +110,14 @@ for (const [name, options] of Object.entries(ways)) {
 }
 
 test('a node reaches what its settings name', async () => {
-  const keys = {
-    'chronik.s3.access.key.id': ACCESS_KEY,
-    'chronik.s3.secret.access.key': SECRET_KEY,
-  }
+  const keys = { 'chronik.s3.access.key.id': ACCESS_KEY, 'chronik.s3.secret.access.key': SECRET_KEY }
   const keysFile = `[default]\naws_access_key_id = ${ACCESS_KEY}\naws_secret_access_key = ${SECRET_KEY}\n`
   const plain = { 'chronik.s3.endpoint': `http://127.0.0.1:${ports.plain}` }
   const nodes: readonly Readonly<Record<string, string>>[] = [
     { ...plain, ...keys },
     { ...plain, 'chronik.s3.credentials.file': fileOf('keys', keysFile) },
     { ...plain, ...keys, 'chronik.s3.checksum': 'crc32c', 'chronik.s3.storage.class': 'STANDARD' },
-    {
-      ...keys,
-      'chronik.s3.endpoint': `http://${DOMAIN}:${ports.plain}`,
-      'chronik.s3.addressing': 'host',
-    },
+    { ...keys, 'chronik.s3.endpoint': `http://${DOMAIN}:${ports.plain}`, 'chronik.s3.addressing': 'host' },
     {
       ...keys,
       'chronik.s3.endpoint': `https://127.0.0.1:${ports.encrypted}`,

@@ -21,8 +21,7 @@ const { values: given } = commandLine(import.meta.filename, {
 })
 
 let folders = 0
-const newClient = () =>
-  clientOf({ ...given, prefix: `contract/${folders++}/`, pageObjects: CONTRACT_PAGE_OBJECTS })
+const newClient = () => clientOf({ ...given, prefix: `contract/${folders++}/`, pageObjects: CONTRACT_PAGE_OBJECTS })
 
 objectStoreContract('S3', (body) => body(new S3Store(newClient())))
 

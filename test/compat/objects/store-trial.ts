@@ -136,9 +136,7 @@ export class StoreTrial {
   }
 
   async #produce(partition: number, round: number): Promise<void> {
-    const lines = Array.from({ length: ROUND_RECORDS }, (_, i) =>
-      recordOf(partition, round * ROUND_RECORDS + i),
-    )
+    const lines = Array.from({ length: ROUND_RECORDS }, (_, i) => recordOf(partition, round * ROUND_RECORDS + i))
     const where = ['-P', '-E', '-t', TOPIC, '-p', String(partition), '-K:', '-H', `round=${round}`]
     const how = ['-X', 'enable.idempotence=true', '-X', 'batch.size=100000']
     await this.#kcat.kcat([...where, ...how], { input: lines.join('\n'), timeoutMs: WAIT_MS })
@@ -147,25 +145,13 @@ export class StoreTrial {
   /** Lines with timestamp, offset, headers, key and value. Checks all but the timestamps against what was produced. */
   #readAll(): Promise<readonly (readonly string[])[]> {
     const read = async (partition: number): Promise<readonly string[]> => {
-      const where = [
-        '-C',
-        '-E',
-        '-q',
-        '-e',
-        '-t',
-        TOPIC,
-        '-p',
-        String(partition),
-        '-o',
-        'beginning',
-      ]
+      const where = ['-C', '-E', '-q', '-e', '-t', TOPIC, '-p', String(partition), '-o', 'beginning']
       const how = ['-X', 'check.crcs=true', '-f', '%T %o %h %k:%s\\n']
       const { stdout } = await this.#kcat.kcat([...where, ...how], { timeoutMs: WAIT_MS })
       const lines = stdout.toString().trimEnd().split('\n')
       equal(lines.length, RECORDS, `records of partition ${partition}`)
       const wrong = lines.findIndex(
-        (line, i) =>
-          !line.endsWith(` ${i} round=${Math.floor(i / ROUND_RECORDS)} ${recordOf(partition, i)}`),
+        (line, i) => !line.endsWith(` ${i} round=${Math.floor(i / ROUND_RECORDS)} ${recordOf(partition, i)}`),
       )
       equal(wrong, -1, `the first record of partition ${partition} that is not what was produced`)
       return lines
@@ -188,10 +174,7 @@ export class StoreTrial {
   }
 
   #newCluster(name: string): ClusterProcesses {
-    const own = [
-      `chronik.object.store=s3://${BUCKET}/tiers`,
-      'log.retention.check.interval.ms=1000',
-    ]
+    const own = [`chronik.object.store=s3://${BUCKET}/tiers`, 'log.retention.check.interval.ms=1000']
     return new ClusterProcesses({
       ...{ directory: path.join(this.#directory, name), nodes: 3, portBase: this.#portBase },
       settings: [...this.#s3, ...own.flatMap((setting) => ['--set', setting])],

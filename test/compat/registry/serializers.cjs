@@ -22,11 +22,9 @@ async function write({ format, topic, register, schema, record }, client) {
 }
 
 async function read({ format, topic, value }, client) {
-  const Deserializer = {
-    AVRO: sr.AvroDeserializer,
-    JSON: sr.JsonDeserializer,
-    PROTOBUF: sr.ProtobufDeserializer,
-  }[format]
+  const Deserializer = { AVRO: sr.AvroDeserializer, JSON: sr.JsonDeserializer, PROTOBUF: sr.ProtobufDeserializer }[
+    format
+  ]
   const deserializer = new Deserializer(client, VALUE, { validate: true })
   const record = await deserializer.deserialize(topic, Buffer.from(value, 'base64'))
   return format === 'PROTOBUF' ? protobuf.toJson(Order, record) : record

@@ -14,11 +14,7 @@ const RECORD = { item: 'thé', count: 2, address: { city: 'Köln' } }
 const FORMATS = {
   AVRO: { order: 'order.avsc', address: 'address.avsc', name: 'shop.geo.Address' },
   JSON: { order: 'order.json', address: 'address.json', name: 'address.json' },
-  PROTOBUF: {
-    order: 'shop/order.proto',
-    address: 'shop/address.proto',
-    name: 'shop/address.proto',
-  },
+  PROTOBUF: { order: 'shop/order.proto', address: 'shop/address.proto', name: 'shop/address.proto' },
 } as const
 type Format = keyof typeof FORMATS
 
@@ -52,8 +48,7 @@ export function serializerTests(context: Context, url: string): Test[] {
   const write = async (name: string): Promise<void> => {
     const jobs: Job[] = []
     for (const register of [true, false])
-      for (const format of Object.keys(FORMATS) as Format[])
-        jobs.push(await prepareJob(context, url, format, register))
+      for (const format of Object.keys(FORMATS) as Format[]) jobs.push(await prepareJob(context, url, format, register))
     const outcomes = await perform(name, jobs)
     const failures = jobs.flatMap(({ format, register }, i) =>
       outcomes[i]?.value === undefined ? [{ format, register, ...outcomes[i] }] : [],
@@ -76,19 +71,12 @@ export function serializerTests(context: Context, url: string): Test[] {
       timeoutMs: 900_000,
       run: () => write(name),
     })),
-    ...LIBRARIES.map((name) => ({
-      name: `${name} reads the records of all`,
-      run: () => read(name),
-    })),
+    ...LIBRARIES.map((name) => ({ name: `${name} reads the records of all`, run: () => read(name) })),
   ]
 }
 
 async function prepareLibraries(context: Context): Promise<Record<string, Library>> {
-  const [python, NODE_PATH, go] = await Promise.all([
-    installPython(),
-    installJavaScript(),
-    installGo(),
-  ])
+  const [python, NODE_PATH, go] = await Promise.all([installPython(), installJavaScript(), installGo()])
   const cwd = path.join(context.directory, 'serializers')
   mkdirSync(cwd, { recursive: true })
   const outputs = ['--python_out=.', '--descriptor_set_out=shop.binpb', '--include_imports']
@@ -110,18 +98,12 @@ async function prepareLibraries(context: Context): Promise<Record<string, Librar
 }
 
 /** Writers that register share the default context. Those that look up get one where no serializer has registered. */
-async function prepareJob(
-  context: Context,
-  baseUrl: string,
-  format: Format,
-  register: boolean,
-): Promise<Job> {
+async function prepareJob(context: Context, baseUrl: string, format: Format, register: boolean): Promise<Job> {
   const { order, address, name } = FORMATS[format]
   const url = register ? baseUrl : `${baseUrl}/contexts/.declared`
   const topic = context.topic('orders')
   const configEntries = [{ name: 'confluent.value.schema.validation', value: 'true' }]
-  if (!register)
-    configEntries.push({ name: 'confluent.schema.validation.context.name', value: '.declared' })
+  if (!register) configEntries.push({ name: 'confluent.schema.validation.context.name', value: '.declared' })
   await context.createTopics({ topic, numPartitions: 1, configEntries })
   const schemaOf = (file: string) => ({
     schemaType: format,

@@ -14,32 +14,19 @@ const owning = ({ topicId }: Topic, ...partitions: number[]): Heartbeat => ({
   topicPartitions: [{ topicId, partitions }],
 })
 
-function beat(
-  c: Conversation,
-  label: string,
-  memberId: string,
-  memberEpoch: number,
-  rest: Heartbeat = {},
-) {
+function beat(c: Conversation, label: string, memberId: string, memberEpoch: number, rest: Heartbeat = {}) {
   const request = { groupId: c.id, memberId, memberEpoch, ...rest }
   return c.ask(label, APIS.ConsumerGroupHeartbeat, request)
 }
 
 /** Returns the member's epoch. */
-export async function join(
-  c: Conversation,
-  label: string,
-  memberId: string,
-  topic: Topic,
-  rest: Heartbeat = {},
-) {
+export async function join(c: Conversation, label: string, memberId: string, topic: Topic, rest: Heartbeat = {}) {
   const subscription = { subscribedTopicNames: [topic.name], serverAssignor: 'range' }
   const request = { rebalanceTimeoutMs: 60_000, topicPartitions: [], ...subscription, ...rest }
   return (await beat(c, label, memberId, 0, request)).memberEpoch
 }
 
-const describe = (c: Conversation, label: string) =>
-  c.ask(label, APIS.ConsumerGroupDescribe, { groupIds: [c.id] })
+const describe = (c: Conversation, label: string) => c.ask(label, APIS.ConsumerGroupDescribe, { groupIds: [c.id] })
 
 function commit(
   c: Conversation,
@@ -49,12 +36,7 @@ function commit(
   { partitionIndex = 0, version = 10, metadata = '' } = {},
 ) {
   const partitions = [{ partitionIndex, committedOffset: 5, committedMetadata: metadata }]
-  const request = {
-    groupId: c.id,
-    memberId,
-    generationIdOrMemberEpoch,
-    topics: [{ ...topic, partitions }],
-  }
+  const request = { groupId: c.id, memberId, generationIdOrMemberEpoch, topics: [{ ...topic, partitions }] }
   return c.ask(label, APIS.OffsetCommit, request, { version })
 }
 
@@ -89,8 +71,7 @@ const invalidHeartbeats: Script = async (c) => {
     'epoch -3': { memberEpoch: -3 },
     'epoch -2 and no instance id': { memberEpoch: -2 },
   }
-  for (const [what, fields] of Object.entries(joins))
-    await join(c, `join with ${what}`, 'a', topic, fields)
+  for (const [what, fields] of Object.entries(joins)) await join(c, `join with ${what}`, 'a', topic, fields)
   await beat(c, 'heartbeat without a group', 'a', 1)
   await beat(c, 'leave without a group', 'a', -1)
   await describe(c, 'describe without a group')
@@ -115,8 +96,7 @@ const rebalance: Script = async (c) => {
   await describe(c, 'describe one member')
   const second = await join(c, 'b joins', 'b', topic)
   await describe(c, 'describe before the revocation')
-  const kept = (await beat(c, 'a is told to revoke', 'a', first)).assignment!.topicPartitions[0]!
-    .partitions[0]!
+  const kept = (await beat(c, 'a is told to revoke', 'a', first)).assignment!.topicPartitions[0]!.partitions[0]!
   await beat(c, 'a has missed that', 'a', first)
   await beat(c, 'b waits', 'b', second, { topicPartitions: [] })
   await describe(c, 'describe during the revocation')
@@ -130,9 +110,7 @@ const rebalance: Script = async (c) => {
   await describe(c, 'describe two members')
   await commit(c, 'old epoch, kept partition', ['a', first], topic, { partitionIndex: kept })
   await commit(c, 'old epoch, lost partition', ['a', first], topic, { partitionIndex: 1 - kept })
-  await commit(c, 'current epoch, lost partition', ['a', second], topic, {
-    partitionIndex: 1 - kept,
-  })
+  await commit(c, 'current epoch, lost partition', ['a', second], topic, { partitionIndex: 1 - kept })
   await fetch(c, 'fetch with the old epoch', ['a', first], topic)
   await join(c, 'a joins again', 'a', topic)
   await beat(c, 'b leaves', 'b', -1)
@@ -221,14 +199,9 @@ const patterns: Script = async (c) => {
     rebalanceTimeoutMs: 60_000,
     ...subscription,
   }
-  const { memberEpoch } = await c.ask(
-    'the pattern is resolved',
-    APIS.ConsumerGroupHeartbeat,
-    request,
-    {
-      until: ({ assignment }) => assignment?.topicPartitions.length === 1,
-    },
-  )
+  const { memberEpoch } = await c.ask('the pattern is resolved', APIS.ConsumerGroupHeartbeat, request, {
+    until: ({ assignment }) => assignment?.topicPartitions.length === 1,
+  })
   await describe(c, 'describe')
   await beat(c, 'the pattern is dropped', 'a', memberEpoch, { subscribedTopicRegex: '' })
 }
@@ -236,20 +209,9 @@ const patterns: Script = async (c) => {
 const migration: Script = async (c) => {
   const topic = await c.createTopic('t', 1)
   const metadata = encodeVersioned(consumerProtocolSubscription, 3, { topics: [topic.name] })
-  const joinClassic = (
-    label: string,
-    memberId: string,
-    protocolType = 'consumer',
-    name = 'range',
-  ) =>
+  const joinClassic = (label: string, memberId: string, protocolType = 'consumer', name = 'range') =>
     c.ask(label, APIS.JoinGroup, {
-      ...{
-        groupId: c.id,
-        sessionTimeoutMs: 60_000,
-        rebalanceTimeoutMs: 60_000,
-        memberId,
-        protocolType,
-      },
+      ...{ groupId: c.id, sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000, memberId, protocolType },
       protocols: [{ name, metadata }],
     })
   const { memberId } = await joinClassic('', '')
@@ -259,34 +221,20 @@ const migration: Script = async (c) => {
   const assignedPartitions = [{ topic: topic.name, partitions: [0] }]
   const assignment = encodeVersioned(consumerProtocolAssignment, 3, { assignedPartitions })
   const protocol = { protocolType: 'consumer', protocolName: 'range' }
-  await c.ask('classic sync', APIS.SyncGroup, {
-    ...member,
-    ...protocol,
-    assignments: [{ memberId, assignment }],
-  })
+  await c.ask('classic sync', APIS.SyncGroup, { ...member, ...protocol, assignments: [{ memberId, assignment }] })
   await describe(c, 'describe the classic group')
   await beat(c, 'heartbeat to the classic group', 'z', 1)
   await join(c, 'z converts the group', 'z', topic)
   await describe(c, 'describe the converted group')
   await c.ask('classic heartbeat', APIS.Heartbeat, member)
-  await c.ask('classic heartbeat of a wrong generation', APIS.Heartbeat, {
-    ...member,
-    generationId: 9,
-  })
+  await c.ask('classic heartbeat of a wrong generation', APIS.Heartbeat, { ...member, generationId: 9 })
   await c.ask('classic heartbeat by z', APIS.Heartbeat, { ...member, memberId: 'z' })
   await commit(c, 'classic commit', [memberId, generationId], topic, { version: 8 })
   await commit(c, 'classic commit of a wrong generation', [memberId, 9], topic)
   await joinClassic('classic join of another protocol type', memberId, 'connect')
   await joinClassic('classic join with another assignor', memberId, 'consumer', 'other')
-  const again = {
-    ...member,
-    generationId: (await joinClassic('classic rejoin', memberId)).generationId,
-  }
-  await c.ask('classic sync in the converted group', APIS.SyncGroup, {
-    ...again,
-    ...protocol,
-    assignments: [],
-  })
+  const again = { ...member, generationId: (await joinClassic('classic rejoin', memberId)).generationId }
+  await c.ask('classic sync in the converted group', APIS.SyncGroup, { ...again, ...protocol, assignments: [] })
   await c.ask('classic heartbeat after the sync', APIS.Heartbeat, again)
   await beat(c, 'z leaves', 'z', -1)
   await describe(c, 'describe after the downgrade')

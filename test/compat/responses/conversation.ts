@@ -27,8 +27,7 @@ const ERROR_CODE = /[eE]rrorCode$/
 const TRANSIENT =
   /^(COORDINATOR_(LOAD_IN_PROGRESS|NOT_AVAILABLE)|NOT_COORDINATOR|CONCURRENT_TRANSACTIONS|NOT_LEADER_OR_FOLLOWER|NOT_ENOUGH_REPLICAS)$/
 /** Free text, and Chronik's own tagged fields. */
-const IGNORED =
-  /^(.*[eE]rrorMessage|documentation|inFlight|redelivered|deadLettered|archived|logEnd)$/
+const IGNORED = /^(.*[eE]rrorMessage|documentation|inFlight|redelivered|deadLettered|archived|logEnd)$/
 /** Only whether these are set is compared. */
 const TIMES = /^(transactionStartTimeMs|lastTimestamp)$/
 /** Leader epochs and coordinator epochs are Raft terms in Chronik, and so start higher. */
@@ -58,11 +57,7 @@ export class Conversation {
     label: string,
     api: Api<unknown, Input, Response>,
     body: NoInfer<Input>,
-    options: {
-      version?: number
-      connection?: string
-      until?: (response: Response) => boolean
-    } = {},
+    options: { version?: number; connection?: string; until?: (response: Response) => boolean } = {},
   ): Promise<Response> {
     const { version = api.maxVersion, until = () => true } = options
     const connection = await this.#connection(options.connection ?? 'main')
@@ -96,10 +91,7 @@ export class Conversation {
     const { topicId, errorCode } = topics[0]!
     if (errorCode !== 0) throw new Error(`creating ${name}: ${errorName(errorCode)}`)
     this.alias(topicId, `id of ${name}`)
-    const partitions = Array.from({ length: numPartitions }, (_, partitionIndex) => ({
-      partitionIndex,
-      timestamp: -1,
-    }))
+    const partitions = Array.from({ length: numPartitions }, (_, partitionIndex) => ({ partitionIndex, timestamp: -1 }))
     await this.ask(
       '',
       APIS.ListOffsets,
@@ -114,11 +106,7 @@ export class Conversation {
     label: string,
     { name }: Topic,
     count: number,
-    options: BatchOptions & {
-      index?: number
-      version?: number
-      transactionalId?: string | null
-    } = {},
+    options: BatchOptions & { index?: number; version?: number; transactionalId?: string | null } = {},
   ) {
     const { index = 0, version = 12, transactionalId = null } = options
     const record = { key: null, value: Buffer.from('value'), timestampMs: Date.now() }
@@ -131,11 +119,7 @@ export class Conversation {
   /** Returns once the broker applies the configs. */
   async configureGroup(configs: Readonly<Record<string, string>>): Promise<void> {
     const resource = { resourceType: GROUP_RESOURCE, resourceName: this.id }
-    const changes = Object.entries(configs).map(([name, value]) => ({
-      name,
-      value,
-      configOperation: 0,
-    }))
+    const changes = Object.entries(configs).map(([name, value]) => ({ name, value, configOperation: 0 }))
     await this.ask(`configure ${Object.keys(configs).join()}`, APIS.IncrementalAlterConfigs, {
       resources: [{ ...resource, configs: changes }],
       validateOnly: false,
@@ -144,10 +128,7 @@ export class Conversation {
       '',
       APIS.DescribeConfigs,
       { resources: [{ ...resource, configurationKeys: Object.keys(configs) }] },
-      {
-        until: ({ results }) =>
-          results[0]!.configs.every(({ name, value }) => configs[name] === value),
-      },
+      { until: ({ results }) => results[0]!.configs.every(({ name, value }) => configs[name] === value) },
     )
   }
 
@@ -163,8 +144,7 @@ export class Conversation {
   async #connection(name: string): Promise<BrokerConnection> {
     const address = { host: '127.0.0.1', port: this.#port }
     const connection =
-      this.#connections.get(name) ??
-      (await BrokerConnection.open(nodeEnv(), address, CONNECTION_DEFAULTS))
+      this.#connections.get(name) ?? (await BrokerConnection.open(nodeEnv(), address, CONNECTION_DEFAULTS))
     this.#connections.set(name, connection)
     return connection
   }

@@ -38,14 +38,12 @@ export const INTENDED: readonly IntendedDifference[] = [
   {
     script: /^transaction(-timeout)?-v2/,
     line: /^commit after the (abort|timeout): errorCode is PRODUCER_FENCED, in Kafka INVALID_TXN_STATE$/,
-    reason:
-      'Clients recover from being fenced. Kafka does the same since KAFKA-20785, which this version lacks.',
+    reason: 'Clients recover from being fenced. Kafka does the same since KAFKA-20785, which this version lacks.',
   },
   {
     script: /^consumer-errors/,
     line: /^heartbeat of a stranger: errorCode is UNKNOWN_MEMBER_ID, in Kafka GROUP_MAX_SIZE_REACHED$/,
-    reason:
-      'The member gives up its partitions first, and learns that the group is full when it rejoins.',
+    reason: 'The member gives up its partitions first, and learns that the group is full when it rejoins.',
   },
   {
     script: /^consumer-offsets/,
@@ -55,20 +53,14 @@ export const INTENDED: readonly IntendedDifference[] = [
   {
     script: /^consumer-migration/,
     line: /^heartbeat to the classic group: errorCode is UNKNOWN_MEMBER_ID, in Kafka GROUP_ID_NOT_FOUND$/,
-    reason:
-      "A member that was fenced before the group became classic can rejoin; Kafka's error is fatal.",
+    reason: "A member that was fenced before the group became classic can rejoin; Kafka's error is fatal.",
   },
   {
     script: /^consumer-migration/,
     line: /(Epoch|generationId) is 3, in Kafka 2$/,
-    reason:
-      'A conversion raises the group epoch, so that the classic assignment is always computed again.',
+    reason: 'A conversion raises the group epoch, so that the classic assignment is always computed again.',
   },
-  {
-    script: /^consumer-migration/,
-    line: /^classic join (of|with) another .*: memberId is /,
-    reason: PLACEHOLDER,
-  },
+  { script: /^consumer-migration/, line: /^classic join (of|with) another .*: memberId is /, reason: PLACEHOLDER },
   {
     script: /^share/,
     line: /[ .](member|group|assignment)Epoch is [1-9]\d*, in Kafka [1-9]\d*$/,
@@ -77,8 +69,7 @@ export const INTENDED: readonly IntendedDifference[] = [
   {
     script: /^share/,
     line: /currentLeader\.leader(Id|Epoch) is -1, in Kafka (0|set)$/,
-    reason:
-      "Beside an error that is no redirect, Kafka's filler names node 0. Chronik names no leader.",
+    reason: "Beside an error that is no redirect, Kafka's filler names node 0. Chronik names no leader.",
   },
   {
     script: /^share-(acknowledgements|redelivery)/,
@@ -100,16 +91,8 @@ export const INTENDED: readonly IntendedDifference[] = [
     line: /^describe( after the rewind)?: .*\.leaderEpoch is -1, in Kafka set$/,
     reason: 'No leader has read the state since it was set. Kafka reports epoch 0 then.',
   },
-  {
-    script: /^share-offsets/,
-    line: /^delete an unread topic: responses\.0\.topicId is /,
-    reason: PLACEHOLDER,
-  },
-  {
-    script: /^transaction-init/,
-    line: /^describe an (unknown|empty) id: .* is -1,/,
-    reason: PLACEHOLDER,
-  },
+  { script: /^share-offsets/, line: /^delete an unread topic: responses\.0\.topicId is /, reason: PLACEHOLDER },
+  { script: /^transaction-init/, line: /^describe an (unknown|empty) id: .* is -1,/, reason: PLACEHOLDER },
   {
     script: /^transaction-v/,
     line: /^(write after a gap|write outside the|begin a partition|a new epoch).*\.logStartOffset is -1, in Kafka 0$/,
@@ -123,8 +106,7 @@ export const INTENDED: readonly IntendedDifference[] = [
   {
     script: /^transaction-v/,
     line: /^write with an empty transactional id: .* is INVALID_PRODUCER_ID_MAPPING, in Kafka INVALID_REQUEST$/,
-    reason:
-      'The batch is refused like that of any unknown id. InitProducerId gives no producer this id.',
+    reason: 'The batch is refused like that of any unknown id. InitProducerId gives no producer this id.',
   },
   {
     script: /^transaction-offsets/,

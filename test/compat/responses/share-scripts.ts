@@ -14,25 +14,15 @@ type Heartbeat = Partial<RequestInputOf<typeof APIS.ShareGroupHeartbeat>>
 type Fetch = Partial<RequestInputOf<typeof APIS.ShareFetch>>
 type Ack = readonly [firstOffset: number, lastOffset: number, ...types: number[]]
 
-const beat = (
-  c: Conversation,
-  label: string,
-  memberId: string,
-  memberEpoch: number,
-  rest: Heartbeat = {},
-) => c.ask(label, APIS.ShareGroupHeartbeat, { groupId: c.id, memberId, memberEpoch, ...rest })
+const beat = (c: Conversation, label: string, memberId: string, memberEpoch: number, rest: Heartbeat = {}) =>
+  c.ask(label, APIS.ShareGroupHeartbeat, { groupId: c.id, memberId, memberEpoch, ...rest })
 
 /** Joins, and waits for an assignment. Returns the member's epoch. */
 async function join(c: Conversation, memberId: string, { name }: Topic): Promise<number> {
   const request = { groupId: c.id, memberId, memberEpoch: 0, subscribedTopicNames: [name] }
-  const { memberEpoch } = await c.ask(
-    `${memberId} is assigned`,
-    APIS.ShareGroupHeartbeat,
-    request,
-    {
-      until: ({ assignment }) => assignment?.topicPartitions.length === 1,
-    },
-  )
+  const { memberEpoch } = await c.ask(`${memberId} is assigned`, APIS.ShareGroupHeartbeat, request, {
+    until: ({ assignment }) => assignment?.topicPartitions.length === 1,
+  })
   return memberEpoch
 }
 
@@ -44,13 +34,7 @@ function describeOffsets(c: Conversation, label: string, topic: Topic | null, pa
   return c.ask(label, APIS.DescribeShareGroupOffsets, { groups: [{ groupId: c.id, topics }] })
 }
 
-function alterOffsets(
-  c: Conversation,
-  label: string,
-  { name }: Topic,
-  startOffset: number,
-  partitionIndex = 0,
-) {
+function alterOffsets(c: Conversation, label: string, { name }: Topic, startOffset: number, partitionIndex = 0) {
   const topics = [{ topicName: name, partitions: [{ partitionIndex, startOffset }] }]
   return c.ask(label, APIS.AlterShareGroupOffsets, { groupId: c.id, topics })
 }
@@ -88,17 +72,13 @@ class Session {
   async fetch(label: string, rest: Fetch = {}, acks: readonly Ack[] = []): Promise<void> {
     const limits = { maxWaitMs: 300, minBytes: 1, maxRecords: 100, batchSize: 100 }
     const request = { ...this.#head(acks), ...limits, forgottenTopicsData: [], ...rest }
-    const { errorCode } = await this.#c.ask(label, APIS.ShareFetch, request, {
-      connection: this.#memberId,
-    })
+    const { errorCode } = await this.#c.ask(label, APIS.ShareFetch, request, { connection: this.#memberId })
     if (errorCode === 0) this.epoch = request.shareSessionEpoch + 1
   }
 
   async acknowledge(label: string, acks: readonly Ack[], rest: Fetch = {}): Promise<void> {
     const request = { ...this.#head(acks), ...rest }
-    const { errorCode } = await this.#c.ask(label, APIS.ShareAcknowledge, request, {
-      connection: this.#memberId,
-    })
+    const { errorCode } = await this.#c.ask(label, APIS.ShareAcknowledge, request, { connection: this.#memberId })
     if (errorCode === 0) this.epoch = request.shareSessionEpoch + 1
   }
 
@@ -153,16 +133,9 @@ const membership: Script = async (c) => {
   await c.ask('ConsumerGroupDescribe', APIS.ConsumerGroupDescribe, { groupIds: [c.id] })
   await c.ask('DescribeGroups', APIS.DescribeGroups, { groups: [c.id] })
   const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }]
-  await c.ask('OffsetCommit', APIS.OffsetCommit, {
-    groupId: c.id,
-    memberId: '',
-    topics: [{ ...topic, partitions }],
-  })
+  await c.ask('OffsetCommit', APIS.OffsetCommit, { groupId: c.id, memberId: '', topics: [{ ...topic, partitions }] })
   await c.ask('OffsetFetch', APIS.OffsetFetch, { groups: [{ groupId: c.id, topics: null }] })
-  await c.ask('OffsetDelete', APIS.OffsetDelete, {
-    groupId: c.id,
-    topics: [{ ...topic, partitions }],
-  })
+  await c.ask('OffsetDelete', APIS.OffsetDelete, { groupId: c.id, topics: [{ ...topic, partitions }] })
   await c.ask('ListGroups', APIS.ListGroups, { typesFilter: ['SHARE'], statesFilter: ['stable'] })
   await c.ask('delete the group in use', APIS.DeleteGroups, { groupsNames: [c.id] })
   for (const member of ['a', 'b', 'c']) await beat(c, `${member} leaves`, member, -1)
@@ -192,10 +165,7 @@ const sessions: Script = async (c) => {
   await a.acknowledge('acknowledge with a future epoch', [], { shareSessionEpoch: 5 })
   await a.fetch('nothing new', { topics: [] })
   await a.fetch('an old epoch', { shareSessionEpoch: 1 })
-  await a.fetch('forget the partition', {
-    topics: [],
-    forgottenTopicsData: [{ ...topic, partitions: [0] }],
-  })
+  await a.fetch('forget the partition', { topics: [], forgottenTopicsData: [{ ...topic, partitions: [0] }] })
   await a.acknowledge('acknowledge in the forgotten partition', [[0, 0, ACCEPT]])
   await a.fetch('add the partition again')
   await a.fetch('close with an acknowledgement', { shareSessionEpoch: -1 }, [[1, 1, ACCEPT]])
@@ -207,12 +177,8 @@ const sessions: Script = async (c) => {
   await b.fetch('open without partitions', { shareSessionEpoch: 0, topics: [] })
   await b.fetch('an unknown topic', { shareSessionEpoch: 0, topics: topicsOf(UNKNOWN_TOPIC) })
   await b.fetch('an unknown partition', { shareSessionEpoch: 0, topics: topicsOf(topic, [], 7) })
-  await b.acknowledge('acknowledge in an unknown topic', [], {
-    topics: topicsOf(UNKNOWN_TOPIC, [[0, 0, ACCEPT]]),
-  })
-  await b.acknowledge('acknowledge in an unknown partition', [], {
-    topics: topicsOf(topic, [[0, 0, ACCEPT]], 7),
-  })
+  await b.acknowledge('acknowledge in an unknown topic', [], { topics: topicsOf(UNKNOWN_TOPIC, [[0, 0, ACCEPT]]) })
+  await b.acknowledge('acknowledge in an unknown partition', [], { topics: topicsOf(topic, [[0, 0, ACCEPT]], 7) })
 }
 
 const acknowledgements: Script = async (c) => {
@@ -239,8 +205,7 @@ const acknowledgements: Script = async (c) => {
     'a record that was not delivered': [[9, 9, ACCEPT]],
     'offsets beyond the log': [[50, 60, ACCEPT]],
   }
-  for (const [what, acks] of Object.entries(refused))
-    await a.acknowledge(`acknowledge ${what}`, acks)
+  for (const [what, acks] of Object.entries(refused)) await a.acknowledge(`acknowledge ${what}`, acks)
   await a.acknowledge('renew', [[0, 4, RENEW]], { isRenewAck: true })
   const nothing = { maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0, batchSize: 0 }
   await a.fetch('renew in a fetch', { isRenewAck: true, ...nothing }, [[0, 0, RENEW]])
@@ -249,9 +214,7 @@ const acknowledgements: Script = async (c) => {
   await a.acknowledge('acknowledge the released record', [[1, 1, ACCEPT]])
   await a.acknowledge('acknowledge the rejected record', [[2, 2, ACCEPT]])
   await describeOffsets(c, 'offsets and lag', topic)
-  await b.take('b takes the released record', { maxRecords: 1, shareAcquireMode: 1 }, [
-    [5, 6, ACCEPT],
-  ])
+  await b.take('b takes the released record', { maxRecords: 1, shareAcquireMode: 1 }, [[5, 6, ACCEPT]])
   await a.take('a wrong acknowledgement does not stop the fetch', {}, [[1, 1, ACCEPT]])
   await a.acknowledge('a finishes', [
     [4, 4, ACCEPT],

@@ -22,9 +22,7 @@ async function init(
   version = 5,
 ): Promise<Producer> {
   const request = { transactionalId: c.id, transactionTimeoutMs: 60_000, ...rest }
-  const { producerId, producerEpoch } = await c.ask(label, APIS.InitProducerId, request, {
-    version,
-  })
+  const { producerId, producerEpoch } = await c.ask(label, APIS.InitProducerId, request, { version })
   return { transactionalId: request.transactionalId, producerId, producerEpoch }
 }
 
@@ -77,17 +75,12 @@ const describe = (c: Conversation, label: string) =>
     label,
     APIS.DescribeTransactions,
     { transactionalIds: [c.id] },
-    {
-      until: ({ transactionStates }) =>
-        !transactionStates[0]!.transactionState.startsWith('Prepare'),
-    },
+    { until: ({ transactionStates }) => !transactionStates[0]!.transactionState.startsWith('Prepare') },
   )
 
 async function inspect(c: Conversation, when: string, { name, topicId }: Topic): Promise<void> {
   await describe(c, `describe ${when}`)
-  await c.ask(`producers ${when}`, APIS.DescribeProducers, {
-    topics: [{ name, partitionIndexes: [0] }],
-  })
+  await c.ask(`producers ${when}`, APIS.DescribeProducers, { topics: [{ name, partitionIndexes: [0] }] })
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 100_000 }]
   const topics = [{ topicId, partitions }]
   await c.ask(`fetch ${when}`, APIS.Fetch, {
@@ -131,10 +124,7 @@ const initialization: Script = async (c) => {
   await init(c, 'the fenced producer', second)
   await init(c, 'the fenced producer in v3', second, 3)
   await init(c, 'a wrong producer id', { ...second, producerId: 1_000_000 })
-  await init(c, 'a producer id for a new transactional id', {
-    ...second,
-    transactionalId: `${c.id}-new`,
-  })
+  await init(c, 'a producer id for a new transactional id', { ...second, transactionalId: `${c.id}-new` })
   const list = (label: string, filters: object) =>
     c.ask(label, APIS.ListTransactions, {
       stateFilters: [],
@@ -175,9 +165,7 @@ const versionOne: Script = async (c) => {
     }
     await write(c, `write with ${what}`, V1, impostor, topic, 0)
   }
-  const transactions = [
-    { ...producer, verifyOnly: true, topics: [{ name: topic.name, partitions: [0, 1] }] },
-  ]
+  const transactions = [{ ...producer, verifyOnly: true, topics: [{ name: topic.name, partitions: [0, 1] }] }]
   await c.ask('verify', APIS.AddPartitionsToTxn, { transactions })
   await write(c, 'write', V1, producer, topic, 0)
   await write(c, 'write it again', V1, producer, topic, 0)
@@ -260,10 +248,7 @@ const timeout =
       '',
       APIS.DescribeTransactions,
       { transactionalIds: [c.id] },
-      {
-        until: ({ transactionStates }) =>
-          transactionStates[0]!.transactionState === 'CompleteAbort',
-      },
+      { until: ({ transactionStates }) => transactionStates[0]!.transactionState === 'CompleteAbort' },
     )
     await inspect(c, 'after the timeout', topic)
     await write(c, 'write after the timeout', versions, producer, topic, 2)
@@ -283,23 +268,14 @@ const offsets =
       { version = versions.offsetCommit, to = topic, partitionIndex = 0 } = {},
     ) => {
       const partitions = [{ partitionIndex, committedOffset: 7, committedMetadata: 'm' }]
-      const request = {
-        ...producer,
-        groupId: c.id,
-        memberId: '',
-        topics: [{ ...to, partitions }],
-        ...rest,
-      }
+      const request = { ...producer, groupId: c.id, memberId: '', topics: [{ ...to, partitions }], ...rest }
       return c.ask(label, APIS.TxnOffsetCommit, request, { version })
     }
     const fetch = async (when: string): Promise<void> => {
       for (const requireStable of [true, false]) {
         for (const topics of [[{ ...topic, partitionIndexes: [0] }], null]) {
           const label = `fetch ${topics === null ? 'all' : 'one'}${requireStable ? ' stable' : ''} ${when}`
-          await c.ask(label, APIS.OffsetFetch, {
-            groups: [{ groupId: c.id, topics }],
-            requireStable,
-          })
+          await c.ask(label, APIS.OffsetFetch, { groups: [{ groupId: c.id, topics }], requireStable })
         }
       }
     }
@@ -311,8 +287,7 @@ const offsets =
     await commit('commit by a member of no group', { memberId: 'a', generationIdOrMemberEpoch: 1 })
     await commit('commit without a member')
     await fetch('while open')
-    for (const [what, impostor] of Object.entries(impostorsOf(producer)))
-      await commit(`commit with ${what}`, impostor)
+    for (const [what, impostor] of Object.entries(impostorsOf(producer))) await commit(`commit with ${what}`, impostor)
     await commit('commit to an unknown topic', {}, { to: UNKNOWN_TOPIC })
     await commit('commit to an unknown partition', {}, { partitionIndex: 7 })
     const epoch = await join(c, 'join', 'a', topic)
@@ -325,14 +300,9 @@ const offsets =
         nobody: ['', -1],
       }
       for (const [who, [memberId, generationIdOrMemberEpoch]] of Object.entries(claims))
-        await commit(
-          `commit v${version} by ${who}`,
-          { memberId, generationIdOrMemberEpoch },
-          { version },
-        )
+        await commit(`commit v${version} by ${who}`, { memberId, generationIdOrMemberEpoch }, { version })
     }
-    if (versions === V2)
-      await commit('commit v6 to an unknown topic', {}, { version: 6, to: UNKNOWN_TOPIC })
+    if (versions === V2) await commit('commit v6 to an unknown topic', {}, { version: 6, to: UNKNOWN_TOPIC })
     await end(c, 'end', versions.endTxn, producer, true)
     await describe(c, 'describe')
     await fetch('after the commit')

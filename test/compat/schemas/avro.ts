@@ -10,18 +10,12 @@ import { randomAvroPair } from '../../../src/schemas/testing/random-avro.ts'
 import { builtFrom, mavenJars, provideJava } from '../install.ts'
 
 /** Throws at the first difference, and otherwise returns a summary. */
-export async function compareWithApacheAvro(
-  directory: string,
-  seed: number,
-  count: number,
-): Promise<string> {
+export async function compareWithApacheAvro(directory: string, seed: number, count: number): Promise<string> {
   const pom = path.join(import.meta.dirname, 'pom.xml')
   const jars = builtFrom('avro', [pom])
   assert.ifError(await provideJava())
   if (!existsSync(jars)) assert.ifError(await mavenJars(pom, jars, 'Avro'))
-  const pairs = Array.from({ length: count }, (_, i) =>
-    randomAvroPair(new Prng(`avro ${seed + i}`)),
-  )
+  const pairs = Array.from({ length: count }, (_, i) => randomAvroPair(new Prng(`avro ${seed + i}`)))
   const [input, output] = [path.join(directory, 'pairs'), path.join(directory, 'verdicts')]
   writeFileSync(input, pairs.map((pair) => `${pair.join('\t')}\n`).join(''))
   const program = path.join(import.meta.dirname, 'AvroReference.java')
@@ -30,19 +24,13 @@ export async function compareWithApacheAvro(
   const answers = readFileSync(output, 'utf8').split('\n')
   const tally = new Map<string, number>()
   for (const [i, texts] of pairs.entries()) {
-    const [reader, writer] = texts.map((text) =>
-      avroFormat.parse({ type: 'AVRO', text, references: [] }, {}),
-    )
+    const [reader, writer] = texts.map((text) => avroFormat.parse({ type: 'AVRO', text, references: [] }, {}))
     assert(reader !== undefined && writer !== undefined)
     const [difference] = avroFormat.differences({ reader, writer, policy: undefined })
     const [verdict, printed] = answers[i]?.split('\t') ?? []
     const context = `--only avro --seed ${seed + i} --pairs 1\n${texts.join('\n')}`
     assert.equal(difference === undefined ? 'COMPATIBLE' : 'INCOMPATIBLE', verdict, context)
-    assert.equal(
-      avroFormat.canonical(reader).text,
-      printed,
-      `${context}\nApache Avro prints ${printed}`,
-    )
+    assert.equal(avroFormat.canonical(reader).text, printed, `${context}\nApache Avro prints ${printed}`)
     const outcome = difference?.rule ?? 'compatible'
     tally.set(outcome, (tally.get(outcome) ?? 0) + 1)
   }

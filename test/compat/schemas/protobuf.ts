@@ -27,8 +27,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   for (const root of [packages, path.join(packages, 'grpc_tools/_proto')]) {
     for (const name of globSync('google/**/*.proto', { cwd: root })) {
       // The package has this file twice, under two names.
-      if (!name.endsWith('operations_proto.proto'))
-        texts.set(name, readFileSync(path.join(root, name), 'utf8'))
+      if (!name.endsWith('operations_proto.proto')) texts.set(name, readFileSync(path.join(root, name), 'utf8'))
     }
   }
   const references = [...texts].map(([name, text]) => ({ name, text }))
@@ -36,8 +35,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
   const canonical = (text: string) => protobufFormat.canonical(parse(text))
   const compiled = await protoc(packages, path.join(directory, 'original'), texts)
   const registry = createFileRegistry(compiled)
-  const asJson = (file: FileDescriptorProto): unknown =>
-    toJson(FileDescriptorProtoSchema, file, { registry })
+  const asJson = (file: FileDescriptorProto): unknown => toJson(FileDescriptorProtoSchema, file, { registry })
   const ours = (name: string, text: string): FileDescriptorProto => {
     const base64 = protobufFormat.render?.(parse(text), 'serialized', name) ?? ''
     return fromBinary(FileDescriptorProtoSchema, Buffer.from(base64, 'base64'))
@@ -52,10 +50,7 @@ export async function compareWithProtoc(directory: string): Promise<string> {
     const text = texts.get(name) ?? ''
     // protoc gives a method with an empty body an empty options message.
     for (const method of theirs.service.flatMap((service) => service.method)) {
-      if (
-        method.options !== undefined &&
-        toBinary(MethodOptionsSchema, method.options).length === 0
-      )
+      if (method.options !== undefined && toBinary(MethodOptionsSchema, method.options).length === 0)
         delete method.options
     }
     // The serialized form of text has the implicit messages last; that of a descriptor keeps protoc's order.
@@ -85,9 +80,7 @@ function messageNames(file: FileDescriptorProto): string[][] {
         ({ type }) => type === FieldDescriptorProto_Type.GROUP,
       )
       const last = messages.findLastIndex(
-        (one) =>
-          !one.options?.mapEntry &&
-          !groups.some(({ typeName }) => typeName === `${name}.${one.name}`),
+        (one) => !one.options?.mapEntry && !groups.some(({ typeName }) => typeName === `${name}.${one.name}`),
       )
       return messages.slice(0, last + 1).map((one) => `${name}.${one.name}`)
     })
@@ -98,9 +91,7 @@ async function installProtoc(): Promise<string> {
   const target = path.join(cacheDirectory, PACKAGES.join('-').replaceAll('==', '-'))
   if (existsSync(target)) return target
   const staging = `${target}.${process.pid}`
-  await runOk('python3', ['-m', 'pip', 'install', '--quiet', '--target', staging, ...PACKAGES], {
-    timeoutMs: 240_000,
-  })
+  await runOk('python3', ['-m', 'pip', 'install', '--quiet', '--target', staging, ...PACKAGES], { timeoutMs: 240_000 })
   renameSync(staging, target)
   return target
 }
@@ -111,14 +102,7 @@ async function protoc(packages: string, root: string, texts: ReadonlyMap<string,
     writeFileSync(path.join(root, name), text)
   }
   const output = path.join(root, 'descriptors')
-  const flags = [
-    `-I${root}`,
-    '--retain_options',
-    '--include_imports',
-    `--descriptor_set_out=${output}`,
-  ]
-  await runOk('python3', ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()], {
-    env: { PYTHONPATH: packages },
-  })
+  const flags = [`-I${root}`, '--retain_options', '--include_imports', `--descriptor_set_out=${output}`]
+  await runOk('python3', ['-m', 'grpc_tools.protoc', ...flags, ...texts.keys()], { env: { PYTHONPATH: packages } })
   return fromBinary(FileDescriptorSetSchema, readFileSync(output))
 }

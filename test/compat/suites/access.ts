@@ -16,10 +16,7 @@ import { equal } from '../clients/host.ts'
 import { kafkaLibraries } from '../install.ts'
 import type { Suite } from '../suite.ts'
 
-const fixture = path.resolve(
-  import.meta.dirname,
-  '../../../src/security/fixtures/kafka-4.3.0-decisions.txt',
-)
+const fixture = path.resolve(import.meta.dirname, '../../../src/security/fixtures/kafka-4.3.0-decisions.txt')
 const program = path.resolve(import.meta.dirname, '../access/Decisions.java')
 
 export const accessSuite: Suite = {

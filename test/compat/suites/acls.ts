@@ -83,14 +83,7 @@ async function aclCommand(context: Context, bootstrap: string): Promise<void> {
 }
 
 async function byKafkajs(context: Context, bootstrap: string): Promise<void> {
-  const {
-    Kafka,
-    logLevel,
-    AclOperationTypes,
-    AclPermissionTypes,
-    AclResourceTypes,
-    ResourcePatternTypes,
-  } = kafkajs
+  const { Kafka, logLevel, AclOperationTypes, AclPermissionTypes, AclResourceTypes, ResourcePatternTypes } = kafkajs
   const resourceName = context.topic('acls')
   const rule = {
     resourceType: AclResourceTypes.TOPIC,
@@ -105,10 +98,7 @@ async function byKafkajs(context: Context, bootstrap: string): Promise<void> {
   await admin.connect()
   try {
     equal(await admin.createAcls({ acl: [rule] }), true, 'created')
-    const found = await admin.describeAcls({
-      ...rule,
-      resourcePatternType: ResourcePatternTypes.ANY,
-    })
+    const found = await admin.describeAcls({ ...rule, resourcePatternType: ResourcePatternTypes.ANY })
     equal(
       found.resources.map((one) => [one.resourceName, one.acls.length]),
       [[resourceName, 1]],

@@ -63,19 +63,7 @@ async function newestStays(context: Context): Promise<void> {
   newest.set('last', String(2_499).padEnd(VALUE_BYTES, '.'))
   await send(lines)
   const read = async (): Promise<{ offset: number; key: string; value: string | null }[]> => {
-    const args = [
-      '-C',
-      '-t',
-      topic,
-      '-p',
-      '0',
-      '-o',
-      'beginning',
-      '-e',
-      '-q',
-      '-f',
-      '%o %k %S %s\\n',
-    ]
+    const args = ['-C', '-t', topic, '-p', '0', '-o', 'beginning', '-e', '-q', '-f', '%o %k %S %s\\n']
     const text = (await context.kcat.kcat(args)).stdout.toString()
     return text
       .split('\n')
@@ -105,9 +93,7 @@ async function outlived(context: Context): Promise<void> {
   const topic = context.topic('outlived')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })
   for (const value of ['1', '2', '3']) {
-    await context.kcat.kcat(['-P', '-t', topic, '-p', '0', '-K', ':'], {
-      input: `menu:${value.repeat(700_000)}\n`,
-    })
+    await context.kcat.kcat(['-P', '-t', topic, '-p', '0', '-K', ':'], { input: `menu:${value.repeat(700_000)}\n` })
   }
   const beginning = ['-C', '-t', topic, '-p', '0', '-o', 'beginning', '-e', '-q', '-f', '%o\\n']
   await waitFor('compaction', WAIT_MS, async () => {
@@ -124,11 +110,9 @@ async function outlived(context: Context): Promise<void> {
 async function keyless(context: Context): Promise<void> {
   const topic = context.topic('compacted-keys')
   await context.createTopics({ topic, numPartitions: 1, configEntries: COMPACTED })
-  const refused = await context.kcat
-    .kcat(['-P', '-t', topic, '-p', '0'], { input: 'no key\n' })
-    .then(
-      () => undefined,
-      (error: unknown) => String(error),
-    )
+  const refused = await context.kcat.kcat(['-P', '-t', topic, '-p', '0'], { input: 'no key\n' }).then(
+    () => undefined,
+    (error: unknown) => String(error),
+  )
   check(refused !== undefined && /validate record/.test(refused), `refused: ${refused}`)
 }

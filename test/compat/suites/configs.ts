@@ -6,10 +6,7 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import { kafkaLibraries } from '../install.ts'
 import type { Suite } from '../suite.ts'
 
-const fixture = path.resolve(
-  import.meta.dirname,
-  '../../../src/base/config/fixtures/kafka-4.4.0.tsv',
-)
+const fixture = path.resolve(import.meta.dirname, '../../../src/base/config/fixtures/kafka-4.4.0.tsv')
 const program = path.resolve(import.meta.dirname, '../configs/Configs.java')
 
 export const configsSuite: Suite = {

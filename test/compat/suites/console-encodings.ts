@@ -16,34 +16,22 @@ export function encodingTests({ console }: ConsoleBench): readonly Test[] {
   ]
 }
 
-function showsColumn(
-  console: ConsolePage,
-  column: number,
-  wanted: readonly string[],
-): Promise<void> {
-  const shown = async (): Promise<unknown[]> =>
-    (await console.rows('Messages')).map((cells) => cells[column])
+function showsColumn(console: ConsolePage, column: number, wanted: readonly string[]): Promise<void> {
+  const shown = async (): Promise<unknown[]> => (await console.rows('Messages')).map((cells) => cells[column])
   return console.same(`column ${column}`, shown, async () => wanted)
 }
 
 const [KEY, VALUE] = [3, 4]
 
 async function exported(console: ConsolePage, format: string): Promise<string> {
-  const [download] = await Promise.all([
-    console.page.waitForEvent('download'),
-    console.press(`Export ${format}`),
-  ])
+  const [download] = await Promise.all([console.page.waitForEvent('download'), console.press(`Export ${format}`)])
   return readFileSync(await download.path(), 'utf8')
 }
 
 async function withSchema(console: ConsolePage): Promise<void> {
   const { page } = console
   await console.api('/topics', 'POST', { name: 'sales', partitions: 1 })
-  const schema = JSON.stringify({
-    type: 'record',
-    name: 'Sale',
-    fields: [{ name: 'id', type: 'long' }],
-  })
+  const schema = JSON.stringify({ type: 'record', name: 'Sale', fields: [{ name: 'id', type: 'long' }] })
   await fetch(`${console.origin}/schema-registry/subjects/sales-value/versions`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -109,11 +97,7 @@ async function filters(console: ConsolePage): Promise<void> {
 async function uncommitted(console: ConsolePage): Promise<void> {
   await console.api('/topics', 'POST', { name: 'partly', partitions: 3 })
   await console.api('/topics/partly/records', 'POST', { partition: 1, value: 'v' })
-  await console.api('/groups/partial/offsets', 'POST', {
-    topic: 'partly',
-    to: 'latest',
-    partitions: [0],
-  })
+  await console.api('/groups/partial/offsets', 'POST', { topic: 'partly', to: 'latest', partitions: [0] })
   await console.go('groups')
   await console.shows('without 2 uncommitted partitions')
   await console.go('groups/partial')

@@ -39,8 +39,7 @@ async function showTopic(
 }
 
 function showsOffsets(console: ConsolePage, wanted: readonly number[]): Promise<void> {
-  const shown = async (): Promise<number[]> =>
-    (await console.rows('Messages')).map((cells) => Number(cells[2]))
+  const shown = async (): Promise<number[]> => (await console.rows('Messages')).map((cells) => Number(cells[2]))
   return console.same('the offsets', shown, async () => wanted)
 }
 
@@ -91,17 +90,12 @@ async function filterAndExport(bench: ConsoleBench): Promise<void> {
   await console.fill('JSON field value', '1234567890123456789')
   await showsOffsets(console, [3, 0])
   const exported = async (format: string): Promise<string[]> => {
-    const [download] = await Promise.all([
-      page.waitForEvent('download'),
-      console.press(`Export ${format}`),
-    ])
+    const [download] = await Promise.all([page.waitForEvent('download'), console.press(`Export ${format}`)])
     return readFileSync(await download.path(), 'utf8')
       .trimEnd()
       .split('\n')
   }
-  const lines = (await exported('JSON lines')).map(
-    (line) => JSON.parse(line) as Record<string, unknown>,
-  )
+  const lines = (await exported('JSON lines')).map((line) => JSON.parse(line) as Record<string, unknown>)
   equal(
     lines.map(({ key, value }) => [key, value]),
     [
@@ -117,18 +111,9 @@ async function filterAndExport(bench: ConsoleBench): Promise<void> {
 async function oddNames(console: ConsolePage): Promise<void> {
   const { page } = console
   await console.api('/topics', 'POST', { name: 'odd', partitions: 1 })
-  const shownAs = {
-    '': '(empty)',
-    '.': '.',
-    '..': '..',
-    'a/b%?#': 'a/b%?#',
-    'x\u001b ': 'x\\u{1b}␣',
-  }
+  const shownAs = { '': '(empty)', '.': '.', '..': '..', 'a/b%?#': 'a/b%?#', 'x\u001b ': 'x\\u{1b}␣' }
   for (const [id, name] of Object.entries(shownAs)) {
-    await console.api(`/groups/-/offsets?id=${encodeURIComponent(id)}`, 'POST', {
-      topic: 'odd',
-      to: 'latest',
-    })
+    await console.api(`/groups/-/offsets?id=${encodeURIComponent(id)}`, 'POST', { topic: 'odd', to: 'latest' })
     await console.go('groups')
     await page
       .locator('td a')
@@ -148,14 +133,10 @@ async function oddNames(console: ConsolePage): Promise<void> {
 async function resetPartitions(console: ConsolePage): Promise<void> {
   const { page } = console
   await console.api('/topics', 'POST', { name: 'reset', partitions: 3 })
-  for (let i = 0; i < 9; i++)
-    await console.api('/topics/reset/records', 'POST', { partition: i % 3, value: 'v' })
+  for (let i = 0; i < 9; i++) await console.api('/topics/reset/records', 'POST', { partition: i % 3, value: 'v' })
   await console.api('/groups/resetting/offsets', 'POST', { topic: 'reset', to: 'latest' })
   await console.go('groups/resetting')
-  const resetTo = async (
-    previewed: readonly string[],
-    wanted: readonly number[],
-  ): Promise<void> => {
+  const resetTo = async (previewed: readonly string[], wanted: readonly number[]): Promise<void> => {
     await console.same(
       'the dry run',
       async () => (await console.rows('New offsets')).map((cells) => cells.at(-1)),
@@ -189,17 +170,13 @@ async function incomplete({ open, cluster }: ConsoleBench): Promise<void> {
   await page.route('**/api/v1/groups?*', (route) => route.fulfill({ json }))
   for (const place of ['groups', 'topics/outage']) {
     await console.go(place)
-    await page
-      .getByRole('heading', { level: 1, name: place === 'groups' ? 'groups' : 'outage' })
-      .waitFor()
+    await page.getByRole('heading', { level: 1, name: place === 'groups' ? 'groups' : 'outage' }).waitFor()
     await console.shows('This list is incomplete')
     equal(await page.locator('.empty').count(), 0, 'claims that there are no groups')
   }
   await page.getByRole('table', { name: 'Partitions' }).waitFor()
   const error = { code: 'NO_LEADER', message: 'no leader' }
-  await page.route('**/api/v1/topics/outage', (route) =>
-    route.fulfill({ status: 503, json: { error } }),
-  )
+  await page.route('**/api/v1/topics/outage', (route) => route.fulfill({ status: 503, json: { error } }))
   await console.shows('This may be out of date')
   await page.close()
 }

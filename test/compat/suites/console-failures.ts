@@ -26,12 +26,10 @@ async function leaderKilled({ console, cluster }: ConsoleBench): Promise<void> {
   await console.same(
     'who is up',
     () => states.allInnerTexts(),
-    async () =>
-      (await console.api<ClusterStatus>('/cluster')).nodes.map(({ up }) => (up ? 'up' : 'down')),
+    async () => (await console.api<ClusterStatus>('/cluster')).nodes.map(({ up }) => (up ? 'up' : 'down')),
   )
   await console.go('topics/failing')
-  const leaders = async (): Promise<unknown> =>
-    (await console.rows('Partitions')).map((cells) => cells[1])
+  const leaders = async (): Promise<unknown> => (await console.rows('Partitions')).map((cells) => cells[1])
   await console.same('leaders', leaders, async () => {
     const { partitionsDetail } = await console.api<TopicDetail>('/topics/failing')
     return partitionsDetail.map(({ leader }) => (leader === 2 ? 'none yet' : `node ${leader}`))

@@ -18,13 +18,8 @@ export function securityTests(bench: ConsoleBench): readonly Test[] {
 const USER = '..'
 
 /** Without the last cell, which holds buttons. */
-function showsRows(
-  console: ConsolePage,
-  table: string,
-  wanted: readonly (readonly string[])[],
-): Promise<void> {
-  const shown = async (): Promise<unknown> =>
-    (await console.rows(table)).map((cells) => cells.slice(0, -1))
+function showsRows(console: ConsolePage, table: string, wanted: readonly (readonly string[])[]): Promise<void> {
+  const shown = async (): Promise<unknown> => (await console.rows(table)).map((cells) => cells.slice(0, -1))
   return console.same(table, shown, async () => wanted)
 }
 
@@ -35,11 +30,7 @@ async function submit(console: ConsolePage, action: string): Promise<void> {
 }
 
 function usersAndAcls(bench: ConsoleBench): Promise<void> {
-  const given = {
-    name: 'with-acls',
-    secret: 'admin:right',
-    settings: [...SASL_WITH_ACLS, 'super.users=User:admin'],
-  }
+  const given = { name: 'with-acls', secret: 'admin:right', settings: [...SASL_WITH_ACLS, 'super.users=User:admin'] }
   return guarded(bench, given, async (console) => {
     const { page } = console
     /** For a topic that does not exist: 401 not authenticated, 403 not authorized, 404 authorized. */

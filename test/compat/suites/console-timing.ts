@@ -9,10 +9,7 @@ import type { ConsoleBench } from './console.ts'
 const FRAMES_MS = 100
 
 export function timingTests(bench: ConsoleBench): readonly Test[] {
-  const test = (name: string, topic: string, use: Use): Test => ({
-    name,
-    run: () => withStillClock(bench, topic, use),
-  })
+  const test = (name: string, topic: string, use: Use): Test => ({ name, run: () => withStillClock(bench, topic, use) })
   return [
     test('a confirmation outlasts the one before', 'confirmed', confirmations),
     test('typing does not undo a later choice', 'typed', laterChoice),

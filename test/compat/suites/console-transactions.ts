@@ -25,10 +25,7 @@ async function aborted(console: ConsolePage, client: Cluster): Promise<void> {
   const plain = (value: string) => console.api('/topics/invoices/records', 'POST', { value })
   await console.api('/topics', 'POST', { name: 'invoices', partitions: 1 })
   await plain('before')
-  const producer = new TransactionalProducer(client, {
-    transactionalId,
-    transactionTimeoutMs: 600_000,
-  })
+  const producer = new TransactionalProducer(client, { transactionalId, transactionTimeoutMs: 600_000 })
   await producer.init()
   await producer.begin()
   await producer.send({ topic: 'invoices', key: null, value: Buffer.from('undecided') })
@@ -102,10 +99,7 @@ async function queue(console: ConsolePage, client: Cluster): Promise<void> {
     await totals([3, 2, 0, 1, 0])
     await console.shows('1 message was archived without a dead letter.')
     equal((await console.rows('Members'))[0]?.at(-1), 'jobs 0', "the member's assignment")
-    check(
-      await page.getByRole('button', { name: 'Reset offsets' }).isDisabled(),
-      'reset is offered',
-    )
+    check(await page.getByRole('button', { name: 'Reset offsets' }).isDisabled(), 'reset is offered')
     await console.press('Edit share.delivery.count.limit')
     await console.fill('Value', '3')
     await console.press(/^Save$/)

@@ -44,11 +44,7 @@ async function wholeLife(console: ConsolePage): Promise<void> {
   await console.shows('"city": "Lyon"')
   const { records } = await console.api<RecordPage>('/topics/life/records')
   equal(records[0]?.headers, [{ key: 'trace:id', value: { text: ' a:b' } }], 'the headers')
-  equal(
-    (await console.api<TopicDetail>('/topics/life')).configs,
-    { 'retention.ms': '3600000' },
-    'the configs',
-  )
+  equal((await console.api<TopicDetail>('/topics/life')).configs, { 'retention.ms': '3600000' }, 'the configs')
   await page.getByText('Hex', { exact: true }).click()
   await console.shows(/^000000 {2}7b 22 63 69/)
   // It goes on live: what others write appears by itself.
@@ -62,9 +58,7 @@ async function wholeLife(console: ConsolePage): Promise<void> {
   await console.fill('Type life to confirm', 'life')
   await last.click()
   await console.shows('Deleted topic life.')
-  const { topics } = await console.api<{ topics: readonly { name: string }[] }>(
-    '/topics?search=life',
-  )
+  const { topics } = await console.api<{ topics: readonly { name: string }[] }>('/topics?search=life')
   equal(topics, [], 'what is left')
 }
 
@@ -73,19 +67,13 @@ async function searches(console: ConsolePage): Promise<void> {
   const times: number[] = []
   for (let i = 0; i < 120; i++) {
     const body = { key: `key-${i % 10}`, value: `value ${i}` }
-    const { timestampMs } = await console.api<{ timestampMs: number }>(
-      '/topics/search/records',
-      'POST',
-      body,
-    )
+    const { timestampMs } = await console.api<{ timestampMs: number }>('/topics/search/records', 'POST', body)
     times.push(timestampMs)
   }
-  const offsets = async (): Promise<number[]> =>
-    (await console.rows('Messages')).map((cells) => Number(cells[2]))
+  const offsets = async (): Promise<number[]> => (await console.rows('Messages')).map((cells) => Number(cells[2]))
   const expect = (what: string, wanted: readonly number[]): Promise<void> =>
     console.same(what, offsets, async () => wanted)
-  const from = (first: number, length: number, step = 1): number[] =>
-    Array.from({ length }, (_, i) => first + i * step)
+  const from = (first: number, length: number, step = 1): number[] => Array.from({ length }, (_, i) => first + i * step)
   await console.go('messages/search')
   await expect('the newest', from(119, 50, -1))
   await console.page.getByLabel('Start from').selectOption('offset')
@@ -112,9 +100,7 @@ async function searches(console: ConsolePage): Promise<void> {
 
 async function drains(console: ConsolePage): Promise<void> {
   const draining = async (): Promise<unknown> =>
-    (await console.api<{ nodes: readonly { draining: boolean }[] }>('/cluster')).nodes.map(
-      (node) => node.draining,
-    )
+    (await console.api<{ nodes: readonly { draining: boolean }[] }>('/cluster')).nodes.map((node) => node.draining)
   await console.go('')
   await console.press('Drain node 2')
   await console.press(/^Drain$/)
@@ -128,8 +114,7 @@ async function drains(console: ConsolePage): Promise<void> {
 
 async function keys(console: ConsolePage): Promise<void> {
   const { keyboard } = console.page
-  const heading = (name: string | RegExp) =>
-    console.page.getByRole('heading', { name, level: 1 }).waitFor()
+  const heading = (name: string | RegExp) => console.page.getByRole('heading', { name, level: 1 }).waitFor()
   await console.go('')
   await heading('Overview')
   await keyboard.press('g')
@@ -144,11 +129,8 @@ async function keys(console: ConsolePage): Promise<void> {
   )
   // From the search to the topic, by Tab alone.
   const focused = console.page.locator(':focus')
-  for (let i = 0; i < 12 && (await focused.innerText()) !== 'search'; i++)
-    await keyboard.press('Tab')
-  const outline = await console.page.evaluate(
-    'getComputedStyle(document.activeElement).outlineStyle',
-  )
+  for (let i = 0; i < 12 && (await focused.innerText()) !== 'search'; i++) await keyboard.press('Tab')
+  const outline = await console.page.evaluate('getComputedStyle(document.activeElement).outlineStyle')
   equal(outline, 'solid', 'the line around what has the focus')
   await keyboard.press('Enter')
   await heading(/search$/)
@@ -161,9 +143,7 @@ async function keys(console: ConsolePage): Promise<void> {
 async function themes({ open, cluster }: ConsoleBench): Promise<void> {
   const console = await open(cluster.httpPort(2), { colorScheme: 'dark' })
   const brightness = async (): Promise<number> => {
-    const colour = await console.page.evaluate<string>(
-      'getComputedStyle(document.documentElement).backgroundColor',
-    )
+    const colour = await console.page.evaluate<string>('getComputedStyle(document.documentElement).backgroundColor')
     return Number(/\d+/.exec(colour)?.[0])
   }
   await console.shows('3 of 3 nodes are up')

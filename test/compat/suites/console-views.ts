@@ -41,9 +41,7 @@ async function overview({ console }: ConsoleBench): Promise<void> {
     () => cards.allInnerTexts(),
     async () => {
       const { nodes, partitions } = await console.api<ClusterStatus>('/cluster')
-      return nodes.map(
-        ({ leaders }) => `leader of ${count(leaders)} of ${many(partitions.total, 'partition')}`,
-      )
+      return nodes.map(({ leaders }) => `leader of ${count(leaders)} of ${many(partitions.total, 'partition')}`)
     },
   )
   equal(await console.page.locator('.chart canvas').count(), 4, 'charts')
@@ -53,8 +51,7 @@ async function topics({ console }: ConsoleBench): Promise<void> {
   for (let i = 0; i < TOPICS; i++) {
     await console.api('/topics', 'POST', { name: `view-${i}`, partitions: 1 + (i % 3) })
   }
-  const names = async (): Promise<string[]> =>
-    (await console.rows('Topics')).map(([name = '']) => name)
+  const names = async (): Promise<string[]> => (await console.rows('Topics')).map(([name = '']) => name)
   const list = async (): Promise<readonly TopicRow[]> =>
     (await console.api<{ topics: readonly TopicRow[] }>('/topics?limit=1000')).topics
   await console.go('topics')
@@ -100,10 +97,7 @@ async function topic({ console }: ConsoleBench): Promise<void> {
         String(partition),
         `node ${leader}`,
         replicas
-          .map(
-            (id) =>
-              `${id}, ${id === leader ? 'leader' : isr.includes(id) ? 'in sync' : 'out of sync'}`,
-          )
+          .map((id) => `${id}, ${id === leader ? 'leader' : isr.includes(id) ? 'in sync' : 'out of sync'}`)
           .join(''),
         count(at.logStart),
         count(at.highWatermark),
@@ -220,9 +214,7 @@ async function chaos({ console }: ConsoleBench): Promise<void> {
   await console.same(
     'the report',
     async () => (await console.rows('Chaos reports')).map((cells) => cells.slice(1, 5)),
-    async () => [
-      [report.scenario, report.verdict.headline, count(report.acknowledged), `${report.anomalies}`],
-    ],
+    async () => [[report.scenario, report.verdict.headline, count(report.acknowledged), `${report.anomalies}`]],
   )
   const opened = console.page.context().waitForEvent('page')
   await console.page.locator('td a').click()

@@ -26,10 +26,7 @@ export interface ConsoleBench {
   /** Served by node 1. */
   readonly console: ConsolePage
   /** Another page, on its own. */
-  readonly open: (
-    httpPort: number,
-    options?: Parameters<typeof ConsolePage.open>[2],
-  ) => Promise<ConsolePage>
+  readonly open: (httpPort: number, options?: Parameters<typeof ConsolePage.open>[2]) => Promise<ConsolePage>
   readonly directory: string
 }
 

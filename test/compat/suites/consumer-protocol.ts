@@ -77,7 +77,5 @@ async function judge(trial: Trial): Promise<void> {
   await Promise.all(workers.running.map((worker) => workers.stop(worker)))
   assertNone(doubleOwners(workers.events))
   const count = (type: string): number => workers.events.filter((one) => one.type === type).length
-  console.log(
-    `        ${produced.size} records, ${count('read')} reads, ${count('assigned')} partitions assigned`,
-  )
+  console.log(`        ${produced.size} records, ${count('read')} reads, ${count('assigned')} partitions assigned`)
 }

@@ -63,9 +63,7 @@ async function delegationTokens(context: Context): Promise<void> {
   const created = await run('TopicCommand', token, `--create --topic ${topic}`)
   equal(created.status, 0, created.text)
   const program = path.join(packageRoot(), 'bin/chronik')
-  const listed = await runOk(program, [
-    ...['topic', 'list', '--bootstrap', bootstrap, '--command-config', token],
-  ])
+  const listed = await runOk(program, [...['topic', 'list', '--bootstrap', bootstrap, '--command-config', token]])
   check(listed.stdout.toString().includes(topic), listed.stdout.toString())
   const another = await run('DelegationTokenCommand', token, '--create --max-life-time-period -1')
   check(another.status !== 0 && /not allowed/i.test(another.text), another.text)

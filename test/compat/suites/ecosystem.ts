@@ -4,18 +4,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { equal } from '../clients/host.ts'
-import {
-  CONNECT_MAIN,
-  createConnector,
-  untilHealthy,
-  workerProperties,
-} from '../ecosystem/connect.ts'
-import {
-  connectPipeline,
-  flinkPipeline,
-  springPipeline,
-  streamsPipeline,
-} from '../ecosystem/pipelines.ts'
+import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from '../ecosystem/connect.ts'
+import { connectPipeline, flinkPipeline, springPipeline, streamsPipeline } from '../ecosystem/pipelines.ts'
 import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
 import { javaProgram } from '../ecosystem/java.ts'
@@ -35,8 +25,7 @@ export const ecosystemSuite: Suite = {
     const tests = {
       'Streams counts at least once, and restores its state after a kill': streams,
       'Connect copies a file in distributed mode': connect,
-      'Flink is told that its default transaction timeout is too long, and copies at least once':
-        flink,
+      'Flink is told that its default transaction timeout is too long, and copies at least once': flink,
       'Debezium captures a snapshot and changes, and stores its offsets': debezium,
       'Spark copies a topic with Structured Streaming': spark,
     }
@@ -47,19 +36,13 @@ export const ecosystemSuite: Suite = {
       'Spring Kafka copies': springPipeline,
     }
     return [
-      ...Object.entries(tests).map(([name, test]) => ({
-        name,
-        timeoutMs,
-        run: () => test(context),
-      })),
+      ...Object.entries(tests).map(([name, test]) => ({ name, timeoutMs, run: () => test(context) })),
       // These start Chronik nodes of their own.
-      ...Object.entries(context.server.kind === 'chronik' ? pipelines : {}).map(
-        ([name, pipeline]) => ({
-          name: `${name} exactly once under kills`,
-          timeoutMs: KILL_RUN_TIMEOUT_MS,
-          run: async () => runUnderKills(context, await pipeline(context)),
-        }),
-      ),
+      ...Object.entries(context.server.kind === 'chronik' ? pipelines : {}).map(([name, pipeline]) => ({
+        name: `${name} exactly once under kills`,
+        timeoutMs: KILL_RUN_TIMEOUT_MS,
+        run: async () => runUnderKills(context, await pipeline(context)),
+      })),
     ]
   },
 }
@@ -95,8 +78,7 @@ function committed(context: Context, program: Program, groupId: string, topic: s
 async function streams(context: Context): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'streams', 'StreamsCount')
-  const start = (state: string) =>
-    java(context.server.bootstrap, input, output, path.join(context.directory, state))
+  const start = (state: string) => java(context.server.bootstrap, input, output, path.join(context.directory, state))
   const counted = (program: Program, counts: string[]) =>
     program.until(counts.join(), async () => {
       const found = await values(context, output)
@@ -165,9 +147,7 @@ async function debezium(context: Context): Promise<void> {
   const java = await javaProgram(context, 'debezium', 'DebeziumCapture')
   const postgres = await startPostgres(context)
   try {
-    await postgres.sql(
-      'create table orders (id int primary key, n int); insert into orders values (1, 1)',
-    )
+    await postgres.sql('create table orders (id int primary key, n int); insert into orders values (1, 1)')
     const engine = java(context.server.bootstrap, topic, postgres.port)
     const operations = async (): Promise<string> =>
       (await values(context, topic)).map((value) => /"op":"(\w)"/.exec(value)?.[1]).join('')

@@ -25,25 +25,13 @@ export const groupsSuite: Suite = {
       ...together(groups, 'one member reads all partitions', first),
       ...together(groups, 'a second member takes half of them', (group) => second(context, group)),
       ...together(groups, 'both commit', (group) => commitBoth(context, group, 200)),
-      {
-        name: 'SIGKILL of the server, and restart',
-        timeoutMs: 90_000,
-        run: () => killAndRestart(context),
-      },
-      ...together(groups, 'committed offsets are there after the restart', (group) =>
-        committedIs(context, group, 200),
-      ),
+      { name: 'SIGKILL of the server, and restart', timeoutMs: 90_000, run: () => killAndRestart(context) },
+      ...together(groups, 'committed offsets are there after the restart', (group) => committedIs(context, group, 200)),
       ...together(groups, 'both members go on and commit', (group) => goOn(context, group)),
       ...together(groups, 'both members leave', closeBoth),
-      ...together(groups, 'a new member goes on at the committed offsets', (group) =>
-        resume(context, group),
-      ),
+      ...together(groups, 'a new member goes on at the committed offsets', (group) => resume(context, group)),
     ]
-    if (
-      ['java', 'confluent', 'kafka-python'].every((name) =>
-        context.available.includes(name as ClientName),
-      )
-    ) {
+    if (['java', 'confluent', 'kafka-python'].every((name) => context.available.includes(name as ClientName))) {
       tests.push({
         name: 'java, confluent and kafka-python share a group',
         timeoutMs: 90_000,
@@ -70,11 +58,7 @@ async function outcome(group: Group, body: (group: Group) => Promise<void>): Pro
 }
 
 /** One test per client, all started when the first of them runs. */
-function together(
-  groups: Map<ClientName, Group>,
-  name: string,
-  body: (group: Group) => Promise<void>,
-): Test[] {
+function together(groups: Map<ClientName, Group>, name: string, body: (group: Group) => Promise<void>): Test[] {
   let running: Map<ClientName, Promise<void>> | undefined
   const start = (): Map<ClientName, Promise<void>> => {
     const started = new Map([...groups].map(([client, group]) => [client, outcome(group, body)]))
@@ -124,11 +108,7 @@ async function first(group: Group): Promise<void> {
   await group.client.join(`${group.id}-a`, group.topic, group.id)
   await until(group, ['a'], 'one member with all partitions and all records', ([a]) => {
     const counts = Object.values(a?.received ?? {}).map(([, , count]) => count)
-    return (
-      a?.assigned.length === partitions &&
-      counts.length === partitions &&
-      counts.every((count) => count === 100)
-    )
+    return a?.assigned.length === partitions && counts.length === partitions && counts.every((count) => count === 100)
   })
 }
 
@@ -148,8 +128,7 @@ async function commitBoth(context: Context, group: Group, expected: number): Pro
   for (const member of ['a', 'b']) {
     const committed = await group.client.commit(`${group.id}-${member}`)
     const wrong = Object.entries(committed).filter(([, offset]) => offset !== expected)
-    if (wrong.length > 0)
-      throw new Error(`committed ${JSON.stringify(committed)}, expected ${expected} everywhere`)
+    if (wrong.length > 0) throw new Error(`committed ${JSON.stringify(committed)}, expected ${expected} everywhere`)
   }
   // Another client must see it too (and kcat, which commits by itself, may take a moment).
   await committedIs(context, group, expected)
@@ -197,8 +176,7 @@ async function goOn(context: Context, group: Group): Promise<void> {
     await context.send(group.topic, partitions, 200, 10)
   }
   const arrived = (statuses: readonly MemberStatus[]): boolean =>
-    lastOffsets(statuses).every((offset) => offset === 209) &&
-    statuses.every(({ assigned }) => assigned.length === 2)
+    lastOffsets(statuses).every((offset) => offset === 209) && statuses.every(({ assigned }) => assigned.length === 2)
   await until(group, ['a', 'b'], 'two partitions each and what is new in all of them', arrived)
   // A member may learn only now that it must join again, and is told so when it commits.
   let refusal = ''
@@ -225,11 +203,8 @@ async function resume(context: Context, group: Group): Promise<void> {
   await until(group, ['c'], 'exactly the ten new records of each partition', ([c]) => {
     const entries = Object.values(c?.received ?? {})
     const started = entries.every(([from]) => from === 210)
-    if (!started)
-      throw new Error(`began before or after the committed offsets: ${JSON.stringify(c)}`)
-    return (
-      entries.length === partitions && entries.every(([, to, count]) => to === 219 && count === 10)
-    )
+    if (!started) throw new Error(`began before or after the committed offsets: ${JSON.stringify(c)}`)
+    return entries.length === partitions && entries.every(([, to, count]) => to === 219 && count === 10)
   })
   await group.client.leave(`${group.id}-c`)
 }
@@ -239,9 +214,7 @@ async function mixed(context: Context): Promise<void> {
   const topic = context.topic('groups-mixed')
   await context.createTopics({ topic, numPartitions: 6 })
   await context.send(topic, 6, 0, 20)
-  const clients = (['java', 'confluent', 'kafka-python'] as const).map((name) =>
-    context.client(name),
-  )
+  const clients = (['java', 'confluent', 'kafka-python'] as const).map((name) => context.client(name))
   for (const client of clients) await client.join(topic, topic, topic)
   let last: MemberStatus[] = []
   const all = (what: string, holds: () => boolean): Promise<boolean> =>
@@ -257,9 +230,7 @@ async function mixed(context: Context): Promise<void> {
   })
   await context.send(topic, 6, 20, 20)
   const ends = (): number[] =>
-    Array.from({ length: 6 }, (_, p) =>
-      Math.max(...last.map(({ received }) => received[p]?.[1] ?? -1)),
-    )
+    Array.from({ length: 6 }, (_, p) => Math.max(...last.map(({ received }) => received[p]?.[1] ?? -1)))
   await all('all records', () => ends().every((offset) => offset === 39))
   await Promise.all(clients.map((client) => client.leave(topic)))
 }

@@ -134,11 +134,7 @@ async function writeAndRead(use: Use, chronik: readonly string[]): Promise<void>
   check(stdout.toString() === 'a record\n', `it read ${JSON.stringify(stdout.toString())}`)
 }
 
-const inside = ({ home, tools }: Use) => ({
-  cwd: home,
-  env: tools.env,
-  timeoutMs: INSTALL_MS_MAX,
-})
+const inside = ({ home, tools }: Use) => ({ cwd: home, env: tools.env, timeoutMs: INSTALL_MS_MAX })
 
 /** The npm package that holds Node's program for this machine. */
 function runtimePackage(): string {

@@ -13,10 +13,7 @@ export const kcatSuite: Suite = {
       { name: 'metadata (-L)', run: () => metadata(context) },
       { name: 'metadata as JSON (-L -J)', run: () => metadataJson(context) },
       { name: 'produce creates the topic, consume reads it', run: () => roundTrip(context) },
-      ...codecs.map((codec): Test => ({
-        name: `codec ${codec}`,
-        run: () => withCodec(context, codec),
-      })),
+      ...codecs.map((codec): Test => ({ name: `codec ${codec}`, run: () => withCodec(context, codec) })),
       { name: 'keys, headers, nulls', run: () => keysHeadersNulls(context) },
       { name: 'partitions by key', run: () => byKey(context) },
       { name: 'offsets by timestamp (-Q)', run: () => offsetsByTimestamp(context) },
@@ -67,19 +64,9 @@ async function withCodec(context: Context, codec: Codec): Promise<void> {
 async function keysHeadersNulls(context: Context): Promise<void> {
   const topic = context.topic('kcat-headers')
   await context.createTopics({ topic, numPartitions: 1 })
-  await context.kcat.kcat(['-P', '-t', topic, '-K:', '-H', 'a=1', '-H', 'b=two'], {
-    input: 'k:v\n',
-  })
+  await context.kcat.kcat(['-P', '-t', topic, '-K:', '-H', 'a=1', '-H', 'b=two'], { input: 'k:v\n' })
   await context.kcat.kcat(['-P', '-t', topic, '-K:', '-Z'], { input: 'gone:\n' })
-  const { stdout } = await context.kcat.kcat([
-    '-C',
-    '-t',
-    topic,
-    '-e',
-    '-q',
-    '-f',
-    '%k|%s|%S|%h\\n',
-  ])
+  const { stdout } = await context.kcat.kcat(['-C', '-t', topic, '-e', '-q', '-f', '%k|%s|%S|%h\\n'])
   equal(stdout.toString(), 'k|v|1|a=1,b=two\ngone||-1|\n', 'what was read')
 }
 
@@ -111,23 +98,13 @@ async function offsetsByTimestamp(context: Context): Promise<void> {
   await sleep(30)
   await context.kcat.kcat(['-P', '-t', topic], { input: 'c\n' })
   const query = async (timestamp: number): Promise<string> => {
-    return (await context.kcat.kcat(['-Q', '-t', `${topic}:0:${timestamp}`])).stdout
-      .toString()
-      .trim()
+    return (await context.kcat.kcat(['-Q', '-t', `${topic}:0:${timestamp}`])).stdout.toString().trim()
   }
   equal(await query(betweenMs), `${topic} [0] offset 2`, 'between')
   equal(await query(betweenMs - 3_600_000), `${topic} [0] offset 0`, 'before the first')
   equal(await query(-1), `${topic} [0] offset 3`, 'latest')
   equal(await query(-2), `${topic} [0] offset 0`, 'earliest')
-  const { stdout } = await context.kcat.kcat([
-    '-C',
-    '-t',
-    topic,
-    '-e',
-    '-q',
-    '-o',
-    `s@${betweenMs}`,
-  ])
+  const { stdout } = await context.kcat.kcat(['-C', '-t', topic, '-e', '-q', '-o', `s@${betweenMs}`])
   equal(stdout.toString(), 'c\n', 'read from a time')
 }
 
@@ -193,11 +170,9 @@ async function large(context: Context): Promise<void> {
 
 async function unknownTopic(context: Context): Promise<void> {
   const topic = context.topic('kcat-absent')
-  const failure = await context.kcat
-    .kcat(['-C', '-t', topic, '-e', '-q', '-X', 'allow.auto.create.topics=false'])
-    .then(
-      () => 'no error',
-      (error: Error) => error.message,
-    )
+  const failure = await context.kcat.kcat(['-C', '-t', topic, '-e', '-q', '-X', 'allow.auto.create.topics=false']).then(
+    () => 'no error',
+    (error: Error) => error.message,
+  )
   check(/Unknown topic or partition/i.test(failure), failure)
 }

@@ -14,12 +14,7 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { SOURCE_VERSIONS, type SourceVersion } from '../link/kafka-source.ts'
-import {
-  PASSWORD,
-  type SecuredSource,
-  SESSION_MS,
-  startSecuredSource,
-} from '../link/secured-source.ts'
+import { PASSWORD, type SecuredSource, SESSION_MS, startSecuredSource } from '../link/secured-source.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const WAIT_MS = 60_000
@@ -109,11 +104,7 @@ async function reauthenticate({ logins }: Bench): Promise<void> {
   const outlive = async (login: string): Promise<void> => {
     const config = await readCommandConfig(logins[login]!, readFile)
     const options = { ...CONNECTION_DEFAULTS, ...config.connection }
-    const connection = await BrokerConnection.open(
-      nodeEnv(),
-      parseAddress(config.bootstrap!, login),
-      options,
-    )
+    const connection = await BrokerConnection.open(nodeEnv(), parseAddress(config.bootstrap!, login), options)
     await sleep(SESSION_MS + 500)
     await Promise.all([1, 2, 3].map(() => connection.request(metadata, () => ({ topics: [] }))))
     connection.close()
@@ -134,10 +125,7 @@ async function check({ version, logins, kafka, chronik }: Bench): Promise<void> 
   assert.match(text, /create these SCRAM users .*: link\n/)
   assert.match(text, /Problems:[^]*private: .*TOPIC_AUTHORIZATION_FAILED/)
   if (version === '2.8')
-    assert.match(
-      text,
-      /ancient: message\.format\.version[^]*ancient: .*format of a Kafka before 0\.11/,
-    )
+    assert.match(text, /ancient: message\.format\.version[^]*ancient: .*format of a Kafka before 0\.11/)
 }
 
 async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
@@ -162,10 +150,7 @@ async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
     await shows('quota list --json', /2000000/)
     await shows('topic describe orders', /retention\.ms\W+7200000/)
     assert.match(await chronik(`link verify ${from}`), /orders +3 +0 +equal/)
-    assert.match(
-      await chronik(`link promote ${from} --yes`),
-      /Promoted 1 topic with the offsets of 1 group/,
-    )
+    assert.match(await chronik(`link promote ${from} --yes`), /Promoted 1 topic with the offsets of 1 group/)
   }
   await Promise.all([link, changes().finally(() => (isDone = true))])
   const acls = await chronik('acl list')
@@ -179,16 +164,10 @@ async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<vo
   await withClusterAt(nodeEnv(), bootstrap, async (cluster) => {
     const producer = new TransactionalProducer(cluster, { transactionalId: 'state' })
     await producer.init()
-    const write = async (
-      keys: string,
-      value: string | null,
-      end: 'commit' | 'abort' = 'commit',
-    ) => {
+    const write = async (keys: string, value: string | null, end: 'commit' | 'abort' = 'commit') => {
       await producer.begin()
       const record = { topic: 'state', value: value === null ? null : Buffer.from(value) }
-      await Promise.all(
-        keys.split('').map((key) => producer.send({ ...record, key: Buffer.from(key) })),
-      )
+      await Promise.all(keys.split('').map((key) => producer.send({ ...record, key: Buffer.from(key) })))
       await producer[end]()
     }
     await write('abcd', '1')
@@ -197,9 +176,7 @@ async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<vo
     await write('c', null)
     await chronik(`link start ${from} --json`, { stopWhen: (line) => line.includes('following') })
     assert.match(await chronik(`link verify ${from}`), /state +8 +0 +equal/)
-    await kafka(
-      'topic alter state -c segment.ms=100 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0',
-    )
+    await kafka('topic alter state -c segment.ms=100 -c min.cleanable.dirty.ratio=0 -c delete.retention.ms=0')
     // Of the copied records, only b=3 and d=1 remain in Kafka.
     await waitFor('compaction', 2 * WAIT_MS, async () => {
       await sleep(500)

@@ -2,11 +2,7 @@
 // log of the node says it.
 
 import path from 'node:path'
-import {
-  clientLogins,
-  type LoginClientName,
-  type LoginWay,
-} from '../../../tools/compatibility-logins.ts'
+import { clientLogins, type LoginClientName, type LoginWay } from '../../../tools/compatibility-logins.ts'
 import { againTest, LOGIN_MS_MAX } from '../logins/again.ts'
 import { commandConfigTests } from '../logins/command-config.ts'
 import { type LoginClient, openLoginClient } from '../logins/login-clients.ts'
@@ -56,10 +52,7 @@ function entering({ node, clients }: LoginBench, name: LoginClientName): Test {
       throw new Error(`${way}: ${String(error)}`, { cause: error })
     }
   }
-  return {
-    name: `${client}: ${ways.join(', ')}`,
-    run: async () => void (await Promise.all(ways.map(enter))),
-  }
+  return { name: `${client}: ${ways.join(', ')}`, run: async () => void (await Promise.all(ways.map(enter))) }
 }
 
 /** These tests begin with a node that has other settings. It knows its users still. */

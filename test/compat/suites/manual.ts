@@ -67,10 +67,7 @@ const ADAPTED: readonly [RegExp, string][] = [
   [/--at \S+/, '--at now'],
   // There is no terminal to ask on.
   [/^chronik (acl remove|quota remove|user delete) .*/, '$& --yes'],
-  [
-    /^chronik user add admin .*/,
-    'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password',
-  ],
+  [/^chronik user add admin .*/, 'unset CHRONIK_COMMAND_CONFIG; $& --password-file prometheus-password'],
 ]
 
 export const manualSuite: Suite = {
@@ -140,10 +137,7 @@ class Reader {
     const named = local.match(/[\w.-]+:\d{4,5}\b|s3:\/\/|sudo |(?<= )\/\w+/g) ?? []
     const foreign = named.filter((one) => !ours.includes(one))
     const onlyWritesConfigs = /^chronik secure init .*--dir "\$\(mktemp/.test(local)
-    check(
-      foreign.length === 0 || onlyWritesConfigs,
-      `substitute or skip ${foreign.join(', ')} in: ${line}`,
-    )
+    check(foreign.length === 0 || onlyWritesConfigs, `substitute or skip ${foreign.join(', ')} in: ${line}`)
     return local
   }
 
@@ -163,9 +157,6 @@ class Reader {
     await this.#node?.stop('SIGTERM')
     const args = this.#shell('', `exec ${line}`)
     this.#node = new Program(this.#context, 'bash', args, { cwd: this.#cwd })
-    await this.#node.until(
-      'the node',
-      async () => (await this.#failureOf('chronik topic list')) === '',
-    )
+    await this.#node.until('the node', async () => (await this.#failureOf('chronik topic list')) === '')
   }
 }

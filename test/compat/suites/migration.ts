@@ -11,11 +11,7 @@ const TIMEOUT_MS = 1_500_000
 
 const CASES = [
   { name: '50 kills leave identical dumps', brokers: 2, test: migrateUnderKills },
-  {
-    name: 'an unclean election and a recreated topic stop the copy',
-    brokers: 2,
-    test: stopOnDivergence,
-  },
+  { name: 'an unclean election and a recreated topic stop the copy', brokers: 2, test: stopOnDivergence },
   { name: 'Kafka Streams keeps its exactly-once counts', brokers: 1, test: moveStreamsApplication },
 ]
 

@@ -95,10 +95,7 @@ async function compare(context: Context, topic: string): Promise<void> {
       const type = kafkajs.ConfigResourceTypes.TOPIC
       const configNames = Object.keys(CONFIGS)
       const resources = [{ type, name: topic, configNames }]
-      const { resources: found } = await admin.describeConfigs({
-        resources,
-        includeSynonyms: false,
-      })
+      const { resources: found } = await admin.describeConfigs({ resources, includeSynonyms: false })
       const entries = found[0]?.configEntries ?? []
       return Object.fromEntries(entries.map((one) => [one.configName, one.configValue]))
     }

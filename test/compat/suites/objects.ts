@@ -12,11 +12,7 @@ export const objectsSuite: Suite = {
   name: 'objects',
   needs: ['s3-server'],
   tests: (context) => [
-    {
-      name: 'a real S3 server does what the client needs',
-      timeoutMs: MS_MAX,
-      run: () => contract(context),
-    },
+    { name: 'a real S3 server does what the client needs', timeoutMs: MS_MAX, run: () => contract(context) },
   ],
 }
 

@@ -30,9 +30,7 @@ export const packagesSuite: Suite = {
           const counts = expected.map(({ count }) => count)
           const digests = await context.client(reader).consume(topic, counts)
           if (isDeepStrictEqual(digests, expected)) return
-          throw new Error(
-            `expected ${JSON.stringify(expected)}\n     got ${JSON.stringify(digests)}`,
-          )
+          throw new Error(`expected ${JSON.stringify(expected)}\n     got ${JSON.stringify(digests)}`)
         }
         tests.push({ name: `${reader} reads what ${writer} wrote`, timeoutMs: 120_000, run })
       }
@@ -41,23 +39,14 @@ export const packagesSuite: Suite = {
   },
 }
 
-async function write(
-  context: Context,
-  writer: ClientName,
-  topic: string,
-  input: Input,
-  turn: number,
-): Promise<void> {
+async function write(context: Context, writer: ClientName, topic: string, input: Input, turn: number): Promise<void> {
   await context.createTopics({ topic, numPartitions: partitions })
   let acknowledged = 0
   for (let slice = 0; slice < codecs.length; slice++) {
     const codec = codecs[(slice + turn) % codecs.length] ?? 'none'
     const from = Math.floor((input.count * slice) / codecs.length)
     const to = Math.floor((input.count * (slice + 1)) / codecs.length)
-    acknowledged += await context
-      .client(writer)
-      .produce({ topic, file: input.file, codec, from, to, partitions })
+    acknowledged += await context.client(writer).produce({ topic, file: input.file, codec, from, to, partitions })
   }
-  if (acknowledged !== input.count)
-    throw new Error(`${acknowledged} of ${input.count} records acknowledged`)
+  if (acknowledged !== input.count) throw new Error(`${acknowledged} of ${input.count} records acknowledged`)
 }

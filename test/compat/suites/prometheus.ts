@@ -115,11 +115,7 @@ class Watched {
       alterQuotas(cluster, { 'client-id': clientId }, { producer_byte_rate: 1_000 }),
     )
     const { Kafka, logLevel } = kafkajs
-    const kafka = new Kafka({
-      clientId,
-      brokers: bootstrap.split(','),
-      logLevel: logLevel.NOTHING,
-    })
+    const kafka = new Kafka({ clientId, brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
     const producer = kafka.producer()
     await producer.connect()
     // Ten seconds' worth passes at once.
@@ -234,11 +230,7 @@ function filledIn(expr: string): string {
 }
 
 /** The watched cluster has no shards and no TLS listener, and no backup or link runs beside it. */
-const NOT_THERE = [
-  'chronik_certificate_left_seconds',
-  'chronik_backup_behind_seconds',
-  'chronik_shard_up',
-]
+const NOT_THERE = ['chronik_certificate_left_seconds', 'chronik_backup_behind_seconds', 'chronik_shard_up']
 
 async function quietAlerts({ prometheus }: Watched): Promise<void> {
   const rules = await prometheus.alertRules()

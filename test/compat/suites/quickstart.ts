@@ -32,15 +32,7 @@ async function paste(context: Context, lines: Quickstart): Promise<void> {
     })
     check(shell.code === 0, `jshell ended with ${shell.code}\n${shell.stdout.toString()}`)
   }
-  const { stdout } = await context.kcat.kcat([
-    '-C',
-    '-t',
-    QUICKSTART_TOPIC,
-    '-o',
-    'beginning',
-    '-e',
-    '-q',
-  ])
+  const { stdout } = await context.kcat.kcat(['-C', '-t', QUICKSTART_TOPIC, '-o', 'beginning', '-e', '-q'])
   check(
     stdout.toString().split('\n').includes(lines.writes),
     `'${lines.writes}' is not in the topic:\n${stdout.toString()}`,

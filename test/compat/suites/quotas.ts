@@ -28,10 +28,7 @@ export const quotasSuite: Suite = {
 
 async function measuring(context: Context): Promise<Server> {
   const { kind } = context.server
-  const free = {
-    directory: path.join(context.directory, 'quotas'),
-    port: await context.freePorts(2),
-  }
+  const free = { directory: path.join(context.directory, 'quotas'), port: await context.freePorts(2) }
   const server =
     kind === 'kafka'
       ? new KafkaServer({ ...free, settings: SETTINGS }, kafkaLibraries)

@@ -23,20 +23,14 @@ export const reassignmentsSuite: Suite = {
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
     const directory = path.join(context.directory, 'reassignments')
-    const nodes = new ClusterProcesses({
-      ...{ directory, nodes: 4, portBase: await context.freePorts(PORTS) },
-    })
+    const nodes = new ClusterProcesses({ ...{ directory, nodes: 4, portBase: await context.freePorts(PORTS) } })
     context.afterSuite(() => nodes.close())
     await nodes.open()
     const tools = new Tools(context, nodes)
     return [
       { name: '--generate, --execute and --verify', run: () => generated(tools) },
       { name: '--throttle, --list and --cancel', run: () => cancelled(tools) },
-      {
-        name: 'old clients read every record after ten reassignments',
-        run: () => tenMoves(tools),
-        timeoutMs: 120_000,
-      },
+      { name: 'old clients read every record after ten reassignments', run: () => tenMoves(tools), timeoutMs: 120_000 },
       {
         name: 'MetadataQuorumCommand and ClusterTool, before and after unregister',
         run: () => unregister(tools),
@@ -109,17 +103,8 @@ async function generated(tools: Tools): Promise<void> {
   await tools.create('generated', '1:2:3,2:3:1,3:1:2')
   await tools.produce('generated', ['a', 'b'])
   const topics = tools.file({ version: 1, topics: [{ topic: 'generated' }] })
-  const out = await tools.run(
-    'reassign',
-    '--generate',
-    '--topics-to-move-json-file',
-    topics,
-    '--broker-list',
-    '2,3,4',
-  )
-  const proposed = JSON.parse(out.trim().split('\n').at(-1)!) as {
-    partitions: { replicas: number[] }[]
-  }
+  const out = await tools.run('reassign', '--generate', '--topics-to-move-json-file', topics, '--broker-list', '2,3,4')
+  const proposed = JSON.parse(out.trim().split('\n').at(-1)!) as { partitions: { replicas: number[] }[] }
   const plan = ['--reassignment-json-file', tools.file(proposed)]
   await tools.run('reassign', '--execute', ...plan)
   await tools.verified(plan)
@@ -134,10 +119,7 @@ async function generated(tools: Tools): Promise<void> {
     '--disallow-replication-factor-change',
     ...tools.plan('generated', [2]),
   )
-  check(
-    refused.status !== 0 && /replication factor/.test(refused.out + refused.err),
-    refused.out + refused.err,
-  )
+  check(refused.status !== 0 && /replication factor/.test(refused.out + refused.err), refused.out + refused.err)
 }
 
 async function cancelled(tools: Tools): Promise<void> {
@@ -148,37 +130,19 @@ async function cancelled(tools: Tools): Promise<void> {
   )
   const plan = tools.plan('throttled', [1, 2, 4])
   await tools.run('reassign', '--execute', '--throttle', '10000', ...plan)
-  const throttles = () =>
-    tools.run('configs', '--describe', '--entity-type', 'brokers', '--entity-name', '4')
-  check(
-    (await throttles()).includes('follower.replication.throttled.rate=10000'),
-    'the throttle is set',
-  )
+  const throttles = () => tools.run('configs', '--describe', '--entity-type', 'brokers', '--entity-name', '4')
+  check((await throttles()).includes('follower.replication.throttled.rate=10000'), 'the throttle is set')
   // Without the throttle, the copy would be complete after this time.
   await new Promise((resolve) => setTimeout(resolve, 3_000))
   const listed = await tools.run('reassign', '--list')
   check(listed.includes('throttled-0: replicas: 1,2,4,3. adding: 4. removing: 3.'), listed)
   await tools.run('reassign', '--cancel', ...plan)
   await tools.verified(tools.plan('throttled', [1, 2, 3]))
-  check(
-    (await tools.run('reassign', '--list')).includes('No partition reassignments'),
-    'none is left',
-  )
+  check((await tools.run('reassign', '--list')).includes('No partition reassignments'), 'none is left')
   check(!(await throttles()).includes('throttled.rate=10000'), 'the throttle is removed')
 }
 
-const TARGETS = [
-  [2, 3, 4],
-  [4, 1, 2],
-  [3],
-  [1],
-  [2, 3, 4],
-  [1, 2, 3, 4],
-  [4, 1],
-  [2, 3],
-  [3, 4, 1],
-  [2, 1, 4],
-]
+const TARGETS = [[2, 3, 4], [4, 1, 2], [3], [1], [2, 3, 4], [1, 2, 3, 4], [4, 1], [2, 3], [3, 4, 1], [2, 1, 4]]
 
 async function tenMoves(tools: Tools): Promise<void> {
   await tools.create('moved', '1:2:3')
@@ -226,9 +190,7 @@ async function unregister(tools: Tools): Promise<void> {
   await waitFor('node 4 to be unregistered', 20_000, async () =>
     (await tools.attempt('cluster', 'unregister', '--id', '4')).status === 0 ? true : undefined,
   )
-  await waitFor('node 4 to be removed', 60_000, async () =>
-    (await endpoints()) === '1 2 3' ? true : undefined,
-  )
+  await waitFor('node 4 to be removed', 60_000, async () => ((await endpoints()) === '1 2 3' ? true : undefined))
   equal(await quorum(), '1 2 3', 'the voters')
   equal(await tools.replicas('moved'), ['2,1,3'], 'the replicas')
 }

@@ -46,11 +46,7 @@ export const responsesSuite: Suite = {
     const directory = path.join(context.directory, 'responses')
     const port = await context.freePorts(4)
     const kafka = new KafkaServer(
-      {
-        directory: path.join(directory, 'kafka'),
-        port,
-        settings: [...SETTINGS, ...KAFKA_SETTINGS],
-      },
+      { directory: path.join(directory, 'kafka'), port, settings: [...SETTINGS, ...KAFKA_SETTINGS] },
       kafkaLibraries,
     )
     const chronik = new ChronikServer({
@@ -78,16 +74,10 @@ export const responsesSuite: Suite = {
 }
 
 const createInternalTopics: Script = async (c) => {
-  for (const keyType of [0, 1])
-    await c.ask('', APIS.FindCoordinator, { keyType, coordinatorKeys: [c.id] })
+  for (const keyType of [0, 1]) await c.ask('', APIS.FindCoordinator, { keyType, coordinatorKeys: [c.id] })
 }
 
-async function converse(
-  server: Server,
-  name: string,
-  script: Script,
-  directory: string,
-): Promise<Conversation> {
+async function converse(server: Server, name: string, script: Script, directory: string): Promise<Conversation> {
   const conversation = new Conversation(name, server.port)
   try {
     await script(conversation)

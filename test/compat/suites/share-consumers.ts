@@ -8,13 +8,7 @@ import { Consumer } from '../../../src/client/consumer.ts'
 import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { check } from '../clients/host.ts'
 import { GROUP, TIMEOUT_MS, Trial } from '../groups/trial.ts'
-import {
-  assertNone,
-  readsAfterAcceptance,
-  recordsWith,
-  revivedRecords,
-  unfinishedRecords,
-} from '../groups/verdicts.ts'
+import { assertNone, readsAfterAcceptance, recordsWith, revivedRecords, unfinishedRecords } from '../groups/verdicts.ts'
 import type { Library } from '../groups/workers.ts'
 import type { Suite } from '../suite.ts'
 
@@ -110,9 +104,7 @@ async function readDeadLetters(trial: Trial): Promise<Set<string>> {
   do {
     for (const { headers, offset } of await consumer.poll(1_000)) {
       const header = (name: string): string => {
-        const found = headers.find(
-          ({ key }) => Buffer.from(key).toString() === `__dlq.errors.${name}`,
-        )
+        const found = headers.find(({ key }) => Buffer.from(key).toString() === `__dlq.errors.${name}`)
         return Buffer.from(found?.value ?? []).toString()
       }
       keys.add(`${header('partition')}@${header('offset')}`)

@@ -16,19 +16,12 @@ export const shareToolsSuite: Suite = {
   needs: ['java'],
   tests: (context) => [
     { name: 'ConfigCommand with groups', run: () => groupConfigs(context) },
-    {
-      name: 'ConsoleShareConsumer, ShareGroupCommand and GroupsCommand',
-      run: () => shareGroups(context),
-    },
+    { name: 'ConsoleShareConsumer, ShareGroupCommand and GroupsCommand', run: () => shareGroups(context) },
   ],
 }
 
 /** Returns all that the tool printed, because some report errors with status 0. */
-async function tool(
-  context: Context,
-  name: keyof typeof mains,
-  ...args: string[]
-): Promise<string> {
+async function tool(context: Context, name: keyof typeof mains, ...args: string[]): Promise<string> {
   const { out, err } = await context.java.tool(
     mains[name],
     ['--bootstrap-server', context.server.bootstrap, ...args],
@@ -39,29 +32,15 @@ async function tool(
 
 async function groupConfigs(context: Context): Promise<void> {
   const group = context.topic('configured')
-  const configs = (...args: string[]) =>
-    tool(context, 'configs', '--entity-type', 'groups', ...args)
+  const configs = (...args: string[]) => tool(context, 'configs', '--entity-type', 'groups', ...args)
   const named = ['--entity-name', group]
-  await configs(
-    ...named,
-    '--alter',
-    '--add-config',
-    'share.delivery.count.limit=3,consumer.session.timeout.ms=50000',
-  )
+  await configs(...named, '--alter', '--add-config', 'share.delivery.count.limit=3,consumer.session.timeout.ms=50000')
   await configs(...named, '--alter', '--delete-config', 'consumer.session.timeout.ms')
   const set = await configs('--describe')
-  check(
-    set.includes(group) && set.includes('DYNAMIC_GROUP_CONFIG:share.delivery.count.limit=3'),
-    set,
-  )
+  check(set.includes(group) && set.includes('DYNAMIC_GROUP_CONFIG:share.delivery.count.limit=3'), set)
   const all = await configs(...named, '--describe', '--all')
   check(all.includes('consumer.session.timeout.ms=45000'), all)
-  const refused = await configs(
-    ...named,
-    '--alter',
-    '--add-config',
-    'share.delivery.count.limit=99',
-  )
+  const refused = await configs(...named, '--alter', '--add-config', 'share.delivery.count.limit=99')
   check(refused.includes('must be in the range 2 to 10'), refused)
 }
 
@@ -81,14 +60,7 @@ async function shareGroups(context: Context): Promise<void> {
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 5)
   const entity = ['--entity-type', 'groups', '--entity-name', group]
-  await tool(
-    context,
-    'configs',
-    ...entity,
-    '--alter',
-    '--add-config',
-    'share.auto.offset.reset=earliest',
-  )
+  await tool(context, 'configs', ...entity, '--alter', '--add-config', 'share.auto.offset.reset=earliest')
   equal(await consume(5), ['0', '1', '2', '3', '4'], 'records')
   await context.send(topic, 1, 5, 2)
   equal(await position(), '5 2', 'start offset and lag')

@@ -10,11 +10,7 @@ import type { Suite } from '../suite.ts'
 
 const CONTRACT = path.resolve(import.meta.dirname, '../objects/endpoint-contract.ts')
 const TEST_MS_MAX = 600_000
-const NEEDS: Readonly<Record<ServerKind, Need>> = {
-  versitygw: 's3-server',
-  SeaweedFS: 'seaweedfs',
-  rclone: 'rclone',
-}
+const NEEDS: Readonly<Record<ServerKind, Need>> = { versitygw: 's3-server', SeaweedFS: 'seaweedfs', rclone: 'rclone' }
 
 /** The tests of a suite build on each other. */
 export const storeSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({
@@ -39,9 +35,6 @@ async function contract({ endpoint }: StoreTrial): Promise<void> {
   const where = ['--endpoint', endpoint, '--bucket', BUCKET]
   const done = await run(process.execPath, [CONTRACT, ...where], { timeoutMs: TEST_MS_MAX })
   const said = done.stdout.toString()
-  check(
-    done.code === 0,
-    `${said.slice(said.indexOf('failing tests')).slice(0, 5_000)}${done.stderr}`,
-  )
+  check(done.code === 0, `${said.slice(said.indexOf('failing tests')).slice(0, 5_000)}${done.stderr}`)
   check(/^ℹ pass [1-9]/m.test(said), `no test has run:\n${said}`)
 }

@@ -162,7 +162,5 @@ async function bucketAway(tiered: TieredTopic): Promise<void> {
 async function deleted(tiered: TieredTopic): Promise<void> {
   check(tiered.filesOf('.log').length > 0, 'there are objects')
   await tiered.tool('TopicCommand', ['--delete', '--topic', tiered.topic])
-  await waitFor('the bucket to be empty', GONE_MS_MAX, () =>
-    tiered.filesOf('').length === 0 ? true : undefined,
-  )
+  await waitFor('the bucket to be empty', GONE_MS_MAX, () => (tiered.filesOf('').length === 0 ? true : undefined))
 }

@@ -45,10 +45,7 @@ export const toolsSuite: Suite = {
       { name: 'BrokerApiVersionsCommand', run: () => apiVersions(context) },
       { name: 'FeatureCommand', run: () => features(context) },
       { name: 'TransactionsCommand', run: () => producers(context) },
-      {
-        name: 'DumpLogSegments reads our segments and checks the indexes',
-        run: () => dump(context),
-      },
+      { name: 'DumpLogSegments reads our segments and checks the indexes', run: () => dump(context) },
     ]
   },
 }
@@ -61,26 +58,14 @@ async function tool(
 ): Promise<ToolResult> {
   const result = await context.java.tool(mains[name], args, input)
   if (result.status !== 0)
-    throw new Error(
-      `${name} ${args.join(' ')} ended with ${result.status}\n${result.out}\n${result.err}`,
-    )
+    throw new Error(`${name} ${args.join(' ')} ended with ${result.status}\n${result.out}\n${result.err}`)
   return result
 }
 
 /** The verifiable tools end in System.exit and print their summary in a hook of the JVM: they get one of their own. */
 async function ownJvm(name: keyof typeof mains, args: readonly string[]): Promise<string> {
-  const quiet = [
-    '-XX:+UseSerialGC',
-    '-XX:TieredStopAtLevel=1',
-    '-Dorg.apache.logging.log4j.level=OFF',
-  ]
-  const done = await runOk('java', [
-    ...quiet,
-    '-cp',
-    path.join(kafkaLibraries, '*'),
-    mains[name],
-    ...args,
-  ])
+  const quiet = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.apache.logging.log4j.level=OFF']
+  const done = await runOk('java', [...quiet, '-cp', path.join(kafkaLibraries, '*'), mains[name], ...args])
   return done.stdout.toString()
 }
 
@@ -92,32 +77,16 @@ function at(context: Context): string[] {
 async function topics(context: Context): Promise<void> {
   const topic = context.topic('tools-topics')
   const on = [...at(context), '--topic', topic]
-  await tool(context, 'topics', [
-    '--create',
-    ...on,
-    '--partitions',
-    '2',
-    '--config',
-    'retention.ms=3600000',
-  ])
+  await tool(context, 'topics', ['--create', ...on, '--partitions', '2', '--config', 'retention.ms=3600000'])
   const described = (await tool(context, 'topics', ['--describe', ...on])).out
   check(described.includes('PartitionCount: 2'), described)
   check(described.includes('retention.ms=3600000'), described)
   check(/Partition: 1\tLeader: (\d+)\tReplicas: \1\tIsr: \1/.test(described), described)
   await tool(context, 'topics', ['--alter', ...on, '--partitions', '4'])
-  check(
-    (await tool(context, 'topics', ['--describe', ...on])).out.includes('PartitionCount: 4'),
-    'four partitions',
-  )
-  check(
-    (await tool(context, 'topics', ['--list', ...at(context)])).out.split('\n').includes(topic),
-    'listed',
-  )
+  check((await tool(context, 'topics', ['--describe', ...on])).out.includes('PartitionCount: 4'), 'four partitions')
+  check((await tool(context, 'topics', ['--list', ...at(context)])).out.split('\n').includes(topic), 'listed')
   await tool(context, 'topics', ['--delete', ...on])
-  check(
-    !(await tool(context, 'topics', ['--list', ...at(context)])).out.split('\n').includes(topic),
-    'gone',
-  )
+  check(!(await tool(context, 'topics', ['--list', ...at(context)])).out.split('\n').includes(topic), 'gone')
 }
 
 async function configs(context: Context): Promise<void> {
@@ -142,25 +111,10 @@ async function console2(context: Context): Promise<void> {
   await context.createTopics({ topic, numPartitions: 1 })
   const keyed = ['--reader-property', 'parse.key=true', '--reader-property', 'key.separator=:']
   const lines = Array.from({ length: 500 }, (_, i) => `key${i}:value ${i} äöü`)
-  await tool(
-    context,
-    'consoleProducer',
-    [...at(context), '--topic', topic, ...keyed],
-    `${lines.join('\n')}\n`,
-  )
-  const print = [
-    '--formatter-property',
-    'print.key=true',
-    '--formatter-property',
-    'key.separator=:',
-  ]
+  await tool(context, 'consoleProducer', [...at(context), '--topic', topic, ...keyed], `${lines.join('\n')}\n`)
+  const print = ['--formatter-property', 'print.key=true', '--formatter-property', 'key.separator=:']
   const read = ['--from-beginning', '--max-messages', '500', '--timeout-ms', '20000', ...print]
-  const { out } = await tool(context, 'consoleConsumer', [
-    ...at(context),
-    '--topic',
-    topic,
-    ...read,
-  ])
+  const { out } = await tool(context, 'consoleConsumer', [...at(context), '--topic', topic, ...read])
   equal(out.trim().split('\n'), lines, 'lines')
 }
 
@@ -179,43 +133,14 @@ async function performance(context: Context): Promise<void> {
 async function verifiable(context: Context): Promise<void> {
   const topic = context.topic('tools-verifiable')
   await context.createTopics({ topic, numPartitions: 2 })
-  const producing = [
-    '--topic',
-    topic,
-    '--max-messages',
-    '2000',
-    '--throughput',
-    '-1',
-    '--acks',
-    '-1',
-    ...at(context),
-  ]
-  const produced = (await ownJvm('verifiableProducer', producing))
-    .split('\n')
-    .filter((line) => line.startsWith('{'))
-  const events = produced.map(
-    (line) => JSON.parse(line) as { name: string; acked?: number; sent?: number },
-  )
+  const producing = ['--topic', topic, '--max-messages', '2000', '--throughput', '-1', '--acks', '-1', ...at(context)]
+  const produced = (await ownJvm('verifiableProducer', producing)).split('\n').filter((line) => line.startsWith('{'))
+  const events = produced.map((line) => JSON.parse(line) as { name: string; acked?: number; sent?: number })
   const summary = events.find(({ name }) => name === 'tool_data')
-  equal(
-    { sent: summary?.sent, acked: summary?.acked },
-    { sent: 2000, acked: 2000 },
-    'what the producer says',
-  )
-  const reading = [
-    '--topic',
-    topic,
-    '--group-id',
-    topic,
-    '--max-messages',
-    '2000',
-    '--reset-policy',
-    'earliest',
-  ]
+  equal({ sent: summary?.sent, acked: summary?.acked }, { sent: 2000, acked: 2000 }, 'what the producer says')
+  const reading = ['--topic', topic, '--group-id', topic, '--max-messages', '2000', '--reset-policy', 'earliest']
   const consumed = (await ownJvm('verifiableConsumer', [...reading, ...at(context)])).split('\n')
-  const parsed = consumed
-    .filter((line) => line.startsWith('{'))
-    .map((line) => JSON.parse(line) as Consumed)
+  const parsed = consumed.filter((line) => line.startsWith('{')).map((line) => JSON.parse(line) as Consumed)
   const total = parsed
     .filter(({ name }) => name === 'records_consumed')
     .reduce((sum, { count }) => sum + (count ?? 0), 0)
@@ -237,17 +162,11 @@ async function offsets(context: Context): Promise<void> {
   await context.createTopics({ topic, numPartitions: 2 })
   await context.send(topic, 2, 0, 25)
   const get = async (time: string): Promise<string> => {
-    return (
-      await tool(context, 'offsets', [...at(context), '--topic', topic, '--time', time])
-    ).out.trim()
+    return (await tool(context, 'offsets', [...at(context), '--topic', topic, '--time', time])).out.trim()
   }
   equal(await get('latest'), `${topic}:0:25\n${topic}:1:25`, 'latest')
   equal(await get('earliest'), `${topic}:0:0\n${topic}:1:0`, 'earliest')
-  equal(
-    await get('max-timestamp').then((out) => out.split('\n').length),
-    2,
-    'partitions with a highest timestamp',
-  )
+  equal(await get('max-timestamp').then((out) => out.split('\n').length), 2, 'partitions with a highest timestamp')
   equal(await get('1000'), `${topic}:0:0\n${topic}:1:0`, 'by time')
 }
 
@@ -256,28 +175,12 @@ async function groups(context: Context): Promise<void> {
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 10)
   const group = ['--group', `${topic}-group`]
-  const read = [
-    '--topic',
-    topic,
-    '--from-beginning',
-    '--max-messages',
-    '4',
-    '--timeout-ms',
-    '20000',
-    ...group,
-  ]
+  const read = ['--topic', topic, '--from-beginning', '--max-messages', '4', '--timeout-ms', '20000', ...group]
   await tool(context, 'consoleConsumer', [...at(context), ...read])
-  check(
-    (await tool(context, 'groups', [...at(context), '--list'])).out.includes(`${topic}-group`),
-    'listed',
-  )
+  check((await tool(context, 'groups', [...at(context), '--list'])).out.includes(`${topic}-group`), 'listed')
   const described = (await tool(context, 'groups', [...at(context), '--describe', ...group])).out
   const row = described.split('\n').find((line) => line.includes(` ${topic} `)) ?? ''
-  equal(
-    row.trim().split(/\s+/).slice(2, 6),
-    ['0', '4', '10', '6'],
-    `partition, offset, end, lag in:\n${described}`,
-  )
+  equal(row.trim().split(/\s+/).slice(2, 6), ['0', '4', '10', '6'], `partition, offset, end, lag in:\n${described}`)
   const reset = ['--reset-offsets', ...group, '--topic', topic, '--to-earliest', '--execute']
   await tool(context, 'groups', [...at(context), ...reset])
   const again = (await tool(context, 'groups', [...at(context), '--describe', ...group])).out
@@ -288,12 +191,7 @@ async function logDirs(context: Context): Promise<void> {
   const topic = context.topic('tools-dirs')
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 100)
-  const { out } = await tool(context, 'logDirs', [
-    ...at(context),
-    '--describe',
-    '--topic-list',
-    topic,
-  ])
+  const { out } = await tool(context, 'logDirs', [...at(context), '--describe', '--topic-list', topic])
   const json = out.split('\n').find((line) => line.startsWith('{')) ?? ''
   const sizes = [...json.matchAll(/"partition":"([^"]+)","size":(\d+)/g)].map((match) => [
     match[1],
@@ -307,10 +205,7 @@ async function deleteRecords(context: Context): Promise<void> {
   await context.createTopics({ topic, numPartitions: 1 })
   await context.send(topic, 1, 0, 10)
   const file = path.join(context.directory, 'delete-records.json')
-  writeFileSync(
-    file,
-    JSON.stringify({ version: 1, partitions: [{ topic, partition: 0, offset: 6 }] }),
-  )
+  writeFileSync(file, JSON.stringify({ version: 1, partitions: [{ topic, partition: 0, offset: 6 }] }))
   const { out } = await tool(context, 'deleteRecords', [...at(context), '--offset-json-file', file])
   check(out.includes(`partition: ${topic}-0\tlow_watermark: 6`), out)
 }
@@ -343,15 +238,9 @@ async function features(context: Context): Promise<void> {
   const upgrade = (level: number) => [...at(context), 'upgrade', '--feature', `${name}=${level}`]
   const { max } = KNOWN_LEVELS
   await tool(context, 'features', upgrade(max))
-  check(
-    new RegExp(`${name}\\s.*FinalizedVersionLevel: ${max}\\s`).test(await describe()),
-    described,
-  )
+  check(new RegExp(`${name}\\s.*FinalizedVersionLevel: ${max}\\s`).test(await describe()), described)
   const refused = await context.java.tool(mains.features, upgrade(99), '')
-  check(
-    refused.status !== 0 && `${refused.out}${refused.err}`.includes('supports levels'),
-    refused.out,
-  )
+  check(refused.status !== 0 && `${refused.out}${refused.err}`.includes('supports levels'), refused.out)
 }
 
 /** Several segments, written by small and by large batches, then Kafka's own eyes on every file. */
@@ -360,15 +249,7 @@ async function dump(context: Context): Promise<void> {
   const configEntries = [{ name: 'segment.bytes', value: '1048576' }]
   await context.createTopics({ topic, numPartitions: 1, configEntries })
   await context.send(topic, 1, 0, 50)
-  const load = [
-    '--num-records',
-    '6000',
-    '--record-size',
-    '1000',
-    '--throughput',
-    '-1',
-    ...at(context),
-  ]
+  const load = ['--num-records', '6000', '--record-size', '1000', '--throughput', '-1', ...at(context)]
   await tool(context, 'performance', ['--topic', topic, ...load])
   // While a server runs, the last segment's files may be ahead of or behind its log; after a stop in good order they agree.
   await context.server.stop()

@@ -54,13 +54,7 @@ function confluent(context: Context): Pipeline {
     ...SHAPE,
     name: 'confluent',
     start: ({ bootstrap, input, output }, instance) =>
-      new Program(context, '/usr/bin/python3', [
-        script,
-        bootstrap,
-        input,
-        output,
-        `copy-${instance}`,
-      ]),
+      new Program(context, '/usr/bin/python3', [script, bootstrap, input, output, `copy-${instance}`]),
   }
 }
 

@@ -1,15 +1,7 @@
 // Brings what a machine runs beside its kubelet: containerd, crun, and what every pod needs. They are Debian's packages, unpacked beside
 // the other programs and never installed, so that nothing begins to run on the machine that runs the tests.
 
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { writeImageArchive } from './image-archive.ts'

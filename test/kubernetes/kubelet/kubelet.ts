@@ -56,11 +56,7 @@ export class Kubelet {
   readonly #plane: Plane
   readonly #files: MachineFiles
   #running:
-    | {
-        readonly child: ChildProcess
-        readonly network: PodNetwork
-        readonly pods: MachinePodNetworks
-      }
+    | { readonly child: ChildProcess; readonly network: PodNetwork; readonly pods: MachinePodNetworks }
     | undefined
 
   private constructor(plane: Plane, machine: Machine) {
@@ -133,10 +129,7 @@ export class Kubelet {
       writeFileSync(file, text)
     }
     const program = path.join(import.meta.dirname, 'pod-network-plugin.ts')
-    const plugins = {
-      loopback: containerPrograms.loopbackPlugin,
-      [podNetworkPlugin]: `${process.execPath} ${program}`,
-    }
+    const plugins = { loopback: containerPrograms.loopbackPlugin, [podNetworkPlugin]: `${process.execPath} ${program}` }
     for (const [name, command] of Object.entries(plugins)) {
       write(`network-plugins/${name}`, `#!/bin/sh\nexec ${command}\n`)
       chmodSync(path.join(directory, 'network-plugins', name), 0o755)

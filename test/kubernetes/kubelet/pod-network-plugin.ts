@@ -26,11 +26,7 @@ async function main(): Promise<object | undefined> {
       await runOk('umount', [namespace])
       await runOk('mount', ['--bind', file, namespace])
       const interfaces = [{ name: process.env['CNI_IFNAME'], sandbox: namespace }]
-      return {
-        cniVersion,
-        interfaces,
-        ips: [{ version: '4', interface: 0, address: `${address}/32` }],
-      }
+      return { cniVersion, interfaces, ips: [{ version: '4', interface: 0, address: `${address}/32` }] }
     }
     case 'DEL':
       await ask({ what: 'close', container, podUid })

@@ -11,8 +11,7 @@ export interface MachineFiles {
   readonly sockets: string
 }
 
-export const containerdSocket = (files: MachineFiles): string =>
-  path.join(files.sockets, 'containerd.sock')
+export const containerdSocket = (files: MachineFiles): string => path.join(files.sockets, 'containerd.sock')
 
 export const unusedPlugins: readonly string[] = [
   'io.containerd.internal.v1.opt',
@@ -48,11 +47,7 @@ export const podNetworkPlugin = 'chronik-pod-network'
 
 /** JSON, for \`10-pods.conflist\`. */
 export function networkConfig(): string {
-  return JSON.stringify({
-    cniVersion: '0.4.0',
-    name: 'pods',
-    plugins: [{ type: podNetworkPlugin }],
-  })
+  return JSON.stringify({ cniVersion: '0.4.0', name: 'pods', plugins: [{ type: podNetworkPlugin }] })
 }
 
 export interface ClusterNames {

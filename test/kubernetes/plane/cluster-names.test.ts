@@ -5,10 +5,7 @@ import type { Endpoint, EndpointSlice, Service } from './objects.ts'
 
 const metadata = (name: string) => ({ name, uid: name, namespace: 'shop', resourceVersion: '1' })
 
-const service = (name: string, spec: Service['spec']): Service => ({
-  metadata: metadata(name),
-  spec,
-})
+const service = (name: string, spec: Service['spec']): Service => ({ metadata: metadata(name), spec })
 
 function slice(owner: string, name: string, ...endpoints: Endpoint[]): EndpointSlice {
   const labels = { 'kubernetes.io/service-name': owner }
@@ -55,8 +52,7 @@ test('what is not the cluster’s has no address; what only has names below it e
   assert.equal(names.owns('front.shop.svc.cluster.local'), false)
   assert.equal(names.find('example.com'), undefined)
   assert.equal(names.find('notcluster.example'), undefined)
-  for (const name of ['', 'svc.', 'shop.svc.'])
-    assert.deepEqual(names.find(`${name}cluster.example`), [])
+  for (const name of ['', 'svc.', 'shop.svc.']) assert.deepEqual(names.find(`${name}cluster.example`), [])
   assert.equal(names.find('other.svc.cluster.example'), undefined)
   assert.deepEqual(names.find('10-1-2-3.shop.pod.cluster.example'), ['10.1.2.3'])
   assert.equal(names.find('10-1-2.shop.pod.cluster.example'), undefined)

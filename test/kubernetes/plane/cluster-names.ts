@@ -58,8 +58,7 @@ export class ClusterNames {
   #ofService(key: string, host: string | undefined): readonly string[] | undefined {
     const service = this.#services.get(key)
     if (service === undefined || service.spec.type === 'ExternalName') return undefined
-    if (host === undefined && service.spec.clusterIP !== 'None')
-      return service.spec.clusterIPs ?? []
+    if (host === undefined && service.spec.clusterIP !== 'None') return service.spec.clusterIPs ?? []
     const addresses = this.#endpoints(key)
       .filter((endpoint) => host === undefined || endpoint.host === host)
       .map(({ address }) => address)
@@ -73,10 +72,7 @@ export class ClusterNames {
       .flatMap(({ endpoints }) => endpoints ?? [])
       .filter(({ conditions }) => conditions?.ready !== false)
       .flatMap(({ addresses, hostname }) =>
-        addresses.map((address) => ({
-          host: hostname?.toLowerCase() ?? address.replaceAll('.', '-'),
-          address,
-        })),
+        addresses.map((address) => ({ host: hostname?.toLowerCase() ?? address.replaceAll('.', '-'), address })),
       )
   }
 

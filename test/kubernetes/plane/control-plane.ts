@@ -158,8 +158,7 @@ export class ControlPlane {
   async #untilReady(token: string): Promise<void> {
     await waitFor('the API server to be ready', startLimitMs, async () => {
       for (const { name, child } of this.#running) {
-        if (child.exitCode === null && child.signalCode === null && child.pid !== undefined)
-          continue
+        if (child.exitCode === null && child.signalCode === null && child.pid !== undefined) continue
         throw new Error(`${name} ended:\n${this.#tail(name)}`)
       }
       try {

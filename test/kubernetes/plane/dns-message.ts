@@ -56,10 +56,7 @@ export interface Reply {
 /** The answer to send. By UDP, one that is too long says so instead, and the client comes back by TCP. */
 export function writeReply(question: Question, reply: Reply, transport: 'udp' | 'tcp'): Buffer {
   const answers = reply.addresses.map((address) => addressRecord(address, reply.ttlSeconds))
-  const authority =
-    answers.length === 0 && reply.zone !== undefined
-      ? [soaRecord(reply.zone, reply.ttlSeconds)]
-      : []
+  const authority = answers.length === 0 && reply.zone !== undefined ? [soaRecord(reply.zone, reply.ttlSeconds)] : []
   const whole = message(question, reply, answers, authority, false)
   if (transport === 'tcp' || whole.length <= udpLimit) return whole
   return message(question, reply, [], [], true)
@@ -76,10 +73,7 @@ function message(
   const authoritative = reply.zone === undefined ? 0 : 0x0400
   const recursion = question.recursion ? 0x0180 : 0x0080
   header.writeUInt16BE(question.id, 0)
-  header.writeUInt16BE(
-    0x8000 | authoritative | (truncated ? 0x0200 : 0) | recursion | reply.code,
-    2,
-  )
+  header.writeUInt16BE(0x8000 | authoritative | (truncated ? 0x0200 : 0) | recursion | reply.code, 2)
   header.writeUInt16BE(1, 4)
   header.writeUInt16BE(answers.length, 6)
   header.writeUInt16BE(authority.length, 8)
@@ -94,8 +88,7 @@ function addressRecord(address: string, ttlSeconds: number): Buffer {
 /** Names the zone, and how long clients may remember that there is nothing. */
 function soaRecord(zone: string, ttlSeconds: number): Buffer {
   const numbers = Buffer.alloc(20)
-  for (const [index, value] of [1, 7200, 1800, 86_400, ttlSeconds].entries())
-    numbers.writeUInt32BE(value, index * 4)
+  for (const [index, value] of [1, 7200, 1800, 86_400, ttlSeconds].entries()) numbers.writeUInt32BE(value, index * 4)
   const names = [nameBytes(`ns.dns.${zone}`), nameBytes(`hostmaster.${zone}`)]
   return record(nameBytes(zone), typeSoa, ttlSeconds, Buffer.concat([...names, numbers]))
 }

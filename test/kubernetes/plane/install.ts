@@ -5,26 +5,13 @@ import { installFromConda } from '../../compat/conda.ts'
 import { provide } from '../../compat/install.ts'
 import { whyNoNamespaces } from '../../not-runnable.ts'
 
-const packages = [
-  'kubernetes-server=1.34.3',
-  'kubernetes-client=1.34.3',
-  'kubernetes-helm=4.2.0',
-  'etcd=3.4.16',
-]
+const packages = ['kubernetes-server=1.34.3', 'kubernetes-client=1.34.3', 'kubernetes-helm=4.2.0', 'etcd=3.4.16']
 const cache = path.resolve(import.meta.dirname, '../../../.cache/kubernetes')
 
 /** Where the programs lie. Its name follows the versions, so that another list is another directory. */
-export const programs = path.join(
-  cache,
-  packages.map((name) => name.replace(/^.*=/, '')).join('-'),
-  'bin',
-)
+export const programs = path.join(cache, packages.map((name) => name.replace(/^.*=/, '')).join('-'), 'bin')
 
 /** Returns undefined when everything is there, else why it can't be. */
 export async function installPrograms(): Promise<string | undefined> {
-  return (
-    whyNoNamespaces() ??
-    (await provide('networks')) ??
-    installFromConda(path.dirname(programs), packages)
-  )
+  return whyNoNamespaces() ?? (await provide('networks')) ?? installFromConda(path.dirname(programs), packages)
 }

@@ -21,9 +21,7 @@ afterEach(() => {
 })
 
 /** Answers the requests one after the other with these; each may check what was asked. */
-async function serve(
-  ...answers: ((response: ServerResponse, request: IncomingMessage) => void)[]
-): Promise<void> {
+async function serve(...answers: ((response: ServerResponse, request: IncomingMessage) => void)[]): Promise<void> {
   const { certificates, key } = authority.identity('server')
   const tls = { cert: Buffer.from(certificates), key: Buffer.from(key) }
   server = createServer(tls, (request, response) => answers.shift()?.(response, request))

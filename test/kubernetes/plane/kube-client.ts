@@ -80,12 +80,7 @@ export class KubeClient implements KubeApi {
     await this.#ask('DELETE', path, undefined, query)
   }
 
-  async watch<T>(
-    path: string,
-    onEvent: OnEvent<T>,
-    signal: AbortSignal,
-    query?: Query,
-  ): Promise<void> {
+  async watch<T>(path: string, onEvent: OnEvent<T>, signal: AbortSignal, query?: Query): Promise<void> {
     const follower = new Follower(onEvent as OnEvent<unknown>)
     while (!signal.aborted) {
       try {
@@ -100,12 +95,7 @@ export class KubeClient implements KubeApi {
   }
 
   /** One connection of a watch, until the server ends it. */
-  async #follow(
-    path: string,
-    follower: Follower,
-    signal: AbortSignal,
-    query?: Query,
-  ): Promise<void> {
+  async #follow(path: string, follower: Follower, signal: AbortSignal, query?: Query): Promise<void> {
     const answer = await this.#send('GET', path, undefined, signal, {
       ...query,
       watch: 'true',
@@ -131,13 +121,7 @@ export class KubeClient implements KubeApi {
     return JSON.parse(text) as T
   }
 
-  #send(
-    method: string,
-    path: string,
-    body: unknown,
-    signal: AbortSignal,
-    query: Query = {},
-  ): Promise<IncomingMessage> {
+  #send(method: string, path: string, body: unknown, signal: AbortSignal, query: Query = {}): Promise<IncomingMessage> {
     const url = new URL(path, this.#server.url)
     for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value)
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json'

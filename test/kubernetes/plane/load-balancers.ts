@@ -21,9 +21,7 @@ export class LoadBalancers {
     this.#served.add(uid)
     const ingress = [{ ip: balancerAddress(this.#given++), ipMode: 'VIP' }]
     this.#api
-      .patch(`/api/v1/namespaces/${namespace}/services/${name}/status`, {
-        status: { loadBalancer: { ingress } },
-      })
+      .patch(`/api/v1/namespaces/${namespace}/services/${name}/status`, { status: { loadBalancer: { ingress } } })
       .catch((error: unknown) => {
         if (!(error instanceof ApiError) || error.status !== 404) throw error // 404: it has been deleted
       })

@@ -6,13 +6,7 @@ import { hub, hubName, machineAddress } from './addresses.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
 import type { PodNetworks } from './network.ts'
 import type { NodeObject } from './objects.ts'
-import {
-  ApiError,
-  type KubeApi,
-  type Machine,
-  type MachineState,
-  type PodNetwork,
-} from './plane.ts'
+import { ApiError, type KubeApi, type Machine, type MachineState, type PodNetwork } from './plane.ts'
 
 const nodes = '/api/v1/nodes'
 const leases = '/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases'
@@ -139,8 +133,7 @@ function settle(work: Promise<unknown>): void {
 }
 
 const isReady = (node: NodeObject): boolean =>
-  node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ??
-  false
+  node.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false
 
 interface NodeFacts {
   readonly name: string
@@ -196,11 +189,6 @@ async function renewLease(api: KubeApi, name: string, leaseSeconds: number): Pro
     await api.patch(`${leases}/${name}`, { spec })
   } catch (error) {
     if (!(error instanceof ApiError) || error.status !== 404) throw error
-    await api.create(leases, {
-      kind: 'Lease',
-      apiVersion: 'coordination.k8s.io/v1',
-      metadata: { name },
-      spec,
-    })
+    await api.create(leases, { kind: 'Lease', apiVersion: 'coordination.k8s.io/v1', metadata: { name }, spec })
   }
 }

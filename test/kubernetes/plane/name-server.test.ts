@@ -7,10 +7,7 @@ import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { NameServer } from './name-server.ts'
 
 const many = Array.from({ length: 60 }, (_, index) => `10.0.1.${index}`)
-const known: Readonly<Record<string, readonly string[]>> = {
-  'log.zone': ['10.0.0.1', '10.0.0.2'],
-  'many.zone': many,
-}
+const known: Readonly<Record<string, readonly string[]>> = { 'log.zone': ['10.0.0.1', '10.0.0.2'], 'many.zone': many }
 const names = {
   owns: (name: string): boolean => name.endsWith('zone'),
   find: (name: string): readonly string[] | undefined => known[name],

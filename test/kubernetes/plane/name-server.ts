@@ -58,9 +58,7 @@ export class NameServer {
   answer(message: Buffer, transport: 'udp' | 'tcp'): Buffer | undefined {
     if (this.silent) return undefined
     const question = readQuestion(message)
-    return question === undefined
-      ? undefined
-      : writeReply(question, this.#replyTo(question), transport)
+    return question === undefined ? undefined : writeReply(question, this.#replyTo(question), transport)
   }
 
   #replyTo({ name, type }: Question): Parameters<typeof writeReply>[1] {

@@ -70,10 +70,7 @@ export async function runInWorld(options: WorldOptions): Promise<number> {
     [...namespaces, '--fork', '--kill-child', '--mount-proc', 'sh', '-c', firstProcess, 'sh']
       .concat(process.execPath)
       .concat(options.program),
-    {
-      stdio: ['inherit', 'inherit', 'inherit', 'pipe'],
-      env: { ...process.env, [directoryVariable]: directory },
-    },
+    { stdio: ['inherit', 'inherit', 'inherit', 'pipe'], env: { ...process.env, [directoryVariable]: directory } },
   )
   const code = await untilEnded(child, options.interruptsGoInside ?? false)
   if (options.directory === undefined && (code === 0 || code === interruptedCode))
@@ -109,6 +106,5 @@ export async function assertNoWayOut(): Promise<void> {
   const { stdout } = await runOk('ip', ['-json', 'link'])
   const links = (JSON.parse(stdout.toString()) as { ifname: string }[]).map(({ ifname }) => ifname)
   const others = links.filter((name) => name !== 'lo')
-  if (others.length > 0)
-    throw new Error(`the test world starts in an empty network only, and here is ${others[0]}`)
+  if (others.length > 0) throw new Error(`the test world starts in an empty network only, and here is ${others[0]}`)
 }

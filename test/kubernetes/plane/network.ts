@@ -55,8 +55,7 @@ export class PodNetworks {
       `link set ${nowhere.link} up`,
       `neighbour add ${nowhere.address} lladdr ${nowhere.hardware} dev ${nowhere.link}`,
       ...[podRange, serviceRange, balancerRange].map(
-        (range) =>
-          `route add ${range} via ${nowhere.address} dev ${nowhere.link} onlink src ${hub}`,
+        (range) => `route add ${range} via ${nowhere.address} dev ${nowhere.link} onlink src ${hub}`,
       ),
     )
     await rules(fixedRules)
@@ -222,11 +221,8 @@ table inet world {
 `
 
 function cutOffRules(machines: readonly number[]): string {
-  const lines = ['entering', 'passing', 'arriving', 'leaving'].map(
-    (chain) => `flush chain inet world cut-off-${chain}`,
-  )
-  const add = (chain: string, rule: string): unknown =>
-    lines.push(`add rule inet world cut-off-${chain} ${rule} drop`)
+  const lines = ['entering', 'passing', 'arriving', 'leaving'].map((chain) => `flush chain inet world cut-off-${chain}`)
+  const add = (chain: string, rule: string): unknown => lines.push(`add rule inet world cut-off-${chain} ${rule} drop`)
   for (const machine of machines) {
     const cable = `"${cableOf(machine)}*"`
     add('passing', `iifname ${cable} oifname != ${cable}`)

@@ -37,9 +37,7 @@ export interface Endpoint {
 }
 
 export interface NodeObject extends KubeObject {
-  readonly status?: {
-    readonly conditions?: readonly { readonly type: string; readonly status: string }[]
-  }
+  readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] }
 }
 
 export interface VolumeClaim extends KubeObject {

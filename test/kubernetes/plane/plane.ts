@@ -64,10 +64,7 @@ export interface PodNetwork {
 export interface KubeApi {
   /** `path` is that of the URL: /api/v1/namespaces/default/pods/one */
   get<T>(path: string): Promise<T>
-  list<T>(
-    path: string,
-    query?: Readonly<Record<string, string>>,
-  ): Promise<{ items: T[]; resourceVersion: string }>
+  list<T>(path: string, query?: Readonly<Record<string, string>>): Promise<{ items: T[]; resourceVersion: string }>
   create<T>(path: string, object: unknown): Promise<T>
   /** Merge patch; `path` may end in /status. */
   patch<T>(path: string, changes: unknown): Promise<T>

@@ -87,10 +87,7 @@ function manifests(): string {
         volumeClaimTemplates: [
           {
             metadata: { name: 'data' },
-            spec: {
-              accessModes: ['ReadWriteOnce'],
-              resources: { requests: { storage: '1Gi' } },
-            },
+            spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
           },
         ],
       },
@@ -149,9 +146,7 @@ async function tryNames(plane: Plane, first: Played, second: Played): Promise<vo
   const { address } = second.network
   const name = 'web-1.web.default.svc.cluster.local'
   await expect(`the address of ${name}`, address, () => resolve(first.network, name))
-  await expect('a pod that there is not', 'ENOTFOUND', () =>
-    resolve(first.network, name.replace('1', '2')),
-  )
+  await expect('a pod that there is not', 'ENOTFOUND', () => resolve(first.network, name.replace('1', '2')))
   const front = 'front.default.svc.cluster.local'
   const frontAddress = await resolve(first.network, front)
   await expect('a service without a ready pod', 'no answer', () => ask(first.network, frontAddress))
@@ -208,9 +203,7 @@ async function tryLost(plane: Plane, lost: Played): Promise<void> {
   await plane.kubectl(['delete', 'pod', lost.name, '--force', '--grace-period=0'])
   await waitFor(`another ${lost.name}`, 20_000, async () => {
     const { items } = await plane.api.list<Pod>(pods)
-    return items.some(({ metadata }) => metadata.name === lost.name && metadata.uid !== lost.uid)
-      ? true
-      : undefined
+    return items.some(({ metadata }) => metadata.name === lost.name && metadata.uid !== lost.uid) ? true : undefined
   })
   const after = await volumeOf(plane, lost.name)
   if (after.metadata.uid !== before.metadata.uid) throw new Error('the volume is another one')

@@ -49,12 +49,7 @@ export async function startPlane(options: PlaneOptions = {}): Promise<Plane> {
   await networks.begin(zones.length)
   const logs = path.join(directory, 'control-plane')
   mkdirSync(logs, { recursive: true })
-  const control = new ControlPlane({
-    directory: logs,
-    domain,
-    machineGraceSeconds,
-    evictionSeconds,
-  })
+  const control = new ControlPlane({ directory: logs, domain, machineGraceSeconds, evictionSeconds })
   await control.start()
   const api = new KubeClient(control.server)
   const end = new AbortController()
@@ -108,12 +103,7 @@ function indexOf(machines: readonly TestMachine[], wanted: Machine): number {
 }
 
 /** The name server follows the cluster, and is a service of it: pods ask the service's address. */
-async function startNames(
-  api: KubeApi,
-  domain: string,
-  ttlSeconds: number,
-  signal: AbortSignal,
-): Promise<NameServer> {
+async function startNames(api: KubeApi, domain: string, ttlSeconds: number, signal: AbortSignal): Promise<NameServer> {
   const names = new ClusterNames(domain)
   const balancers = new LoadBalancers(api)
   const onService = (type: 'ADDED' | 'MODIFIED' | 'DELETED', service: Service): void => {
@@ -132,11 +122,7 @@ async function startNames(
 
 async function createNamesService(api: KubeApi): Promise<void> {
   const name = 'kube-dns'
-  const ports = (['UDP', 'TCP'] as const).map((protocol) => ({
-    name: protocol.toLowerCase(),
-    port: dnsPort,
-    protocol,
-  }))
+  const ports = (['UDP', 'TCP'] as const).map((protocol) => ({ name: protocol.toLowerCase(), port: dnsPort, protocol }))
   await api.create('/api/v1/namespaces/kube-system/services', {
     kind: 'Service',
     apiVersion: 'v1',

@@ -47,8 +47,7 @@ export function provisionVolumes(options: ProvisionerOptions, signal: AbortSigna
   }
   const onVolume = (type: string, volume: PersistentVolume): void => {
     const isOurs = classes.some((name) => name === volume.spec.storageClassName)
-    if (type !== 'DELETED' && isOurs && volume.status?.phase === 'Released')
-      settle(reclaim(api, volume))
+    if (type !== 'DELETED' && isOurs && volume.status?.phase === 'Released') settle(reclaim(api, volume))
   }
   void api.watch('/api/v1/persistentvolumeclaims', onClaim, signal)
   void api.watch(volumesPath, onVolume, signal)
@@ -62,8 +61,7 @@ async function createVolume(
 ): Promise<void> {
   const { name: claimName, namespace, uid } = claim.metadata
   const machine = machines.find(({ name }) => name === machineName)
-  if (machine === undefined)
-    throw new Error(`${claimName} shall be on ${machineName}, which is no machine`)
+  if (machine === undefined) throw new Error(`${claimName} shall be on ${machineName}, which is no machine`)
   const name = `pvc-${uid}`
   const isLocal = className === 'local'
   const place = path.join(isLocal ? machine.directory : directory, 'volumes', name)
@@ -74,22 +72,13 @@ async function createVolume(
   await api.create(volumesPath, {
     kind: 'PersistentVolume',
     apiVersion: 'v1',
-    metadata: {
-      name,
-      annotations: { 'pv.kubernetes.io/provisioned-by': provisionerOf(className) },
-    },
+    metadata: { name, annotations: { 'pv.kubernetes.io/provisioned-by': provisionerOf(className) } },
     spec: {
       capacity: claim.spec.resources?.requests,
       accessModes: claim.spec.accessModes,
       persistentVolumeReclaimPolicy: 'Delete',
       storageClassName: className,
-      claimRef: {
-        apiVersion: 'v1',
-        kind: 'PersistentVolumeClaim',
-        namespace,
-        name: claimName,
-        uid,
-      },
+      claimRef: { apiVersion: 'v1', kind: 'PersistentVolumeClaim', namespace, name: claimName, uid },
       local: { path: place },
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [label] }] } },
     },

@@ -10,10 +10,7 @@ export interface Pod extends KubeObject {
   readonly status: {
     readonly podIP?: string
     readonly conditions?: readonly { readonly type: string; readonly status: string }[]
-    readonly containerStatuses?: readonly {
-      readonly name: string
-      readonly restartCount: number
-    }[]
+    readonly containerStatuses?: readonly { readonly name: string; readonly restartCount: number }[]
   }
 }
 

@@ -26,12 +26,7 @@ export const cutOff: Scenario = {
         await machine.become('cut off')
         await sleep((graceSeconds + 15) * 1000)
         await machine.become('running')
-        await plane.kubectl([
-          'wait',
-          '--for=condition=Ready',
-          `node/${machine.name}`,
-          '--timeout=120s',
-        ])
+        await plane.kubectl(['wait', '--for=condition=Ready', `node/${machine.name}`, '--timeout=120s'])
         await installation.untilReady()
       })
       await installation.shake('no names during a restart', async () => {

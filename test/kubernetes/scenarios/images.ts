@@ -14,12 +14,7 @@ import {
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild } from '../../../verify/released/checkout.ts'
-import {
-  FIRST_RELEASE,
-  LATEST_RELEASE,
-  type Release,
-  RELEASE_0_2,
-} from '../../../verify/released/releases.ts'
+import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../verify/released/releases.ts'
 import { imageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
@@ -55,11 +50,7 @@ async function imageOf(release: Release): Promise<PodImage> {
 }
 
 /** `make` gives the root file system; it may use the directory that it is given. */
-async function archived(
-  tag: string,
-  root: ImageRoot,
-  make: (staging: string) => Promise<string>,
-): Promise<PodImage> {
+async function archived(tag: string, root: ImageRoot, make: (staging: string) => Promise<string>): Promise<PodImage> {
   mkdirSync(cache, { recursive: true })
   const name = `${tag}-${path.basename(root.directory)}.tar`
   const archive = path.join(cache, name)

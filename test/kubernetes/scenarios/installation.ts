@@ -30,11 +30,7 @@ import { repository, type PodImage } from './images.ts'
 export const topic = 'ledger'
 export const release = 'chronik'
 const domain = `${kubeNamespace}.svc.cluster.local`
-const where = {
-  bootstrap: `${release}.${domain}:9092`,
-  topic,
-  partitions: 6,
-}
+const where = { bootstrap: `${release}.${domain}:9092`, topic, partitions: 6 }
 const recordBytes = 200
 /** How long a client tries to deliver a record. Longer than any outage here, so what fails was refused for good. */
 const deliveryMs = 120_000
@@ -81,9 +77,7 @@ export class Installation {
   ): Promise<Installation> {
     const { plane } = stage
     const store = await imageStore(images.map(({ archive }) => archive))
-    const kubelets = await Promise.all(
-      plane.machines.map((machine) => Kubelet.start(plane, machine, store)),
-    )
+    const kubelets = await Promise.all(plane.machines.map((machine) => Kubelet.start(plane, machine, store)))
     stage.say('the machines take pods')
     const [machine] = plane.machines
     if (machine === undefined) throw new Error('a cluster needs machines')

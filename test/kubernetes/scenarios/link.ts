@@ -19,9 +19,7 @@ export const link: Scenario = {
   prepare: () => provideMachines(),
   async run({ plane, say }) {
     const store = await imageStore([(await todaysImage()).archive])
-    const kubelets = await Promise.all(
-      plane.machines.map((one) => Kubelet.start(plane, one, store)),
-    )
+    const kubelets = await Promise.all(plane.machines.map((one) => Kubelet.start(plane, one, store)))
     const chronik = (pod: string, command: string, input = '') =>
       plane.kubectl(['exec', '-i', pod, '--', 'chronik', ...command.split(' ')], input)
 
@@ -53,15 +51,7 @@ export const link: Scenario = {
 
 async function install(plane: Plane, release: string, values: string): Promise<void> {
   const common = `image.repository=${repository},image.tag=${todaysTag},resources.requests.cpu=100m`
-  await plane.helm([
-    'upgrade',
-    '--install',
-    release,
-    chart,
-    '--set',
-    `${common},${values}`,
-    '--wait',
-  ])
+  await plane.helm(['upgrade', '--install', release, chart, '--set', `${common},${values}`, '--wait'])
 }
 
 async function createSourceSecret(plane: Plane): Promise<void> {

@@ -70,10 +70,7 @@ export const diskLost: Scenario = {
 }
 
 /** A pod whose machine has no clients on it: another one in each round. */
-async function victim(
-  installation: Installation,
-  round: number,
-): Promise<{ pod: Pod; kubelet: Kubelet }> {
+async function victim(installation: Installation, round: number): Promise<{ pod: Pod; kubelet: Kubelet }> {
   const [, ...others] = installation.kubelets
   const candidates = (await installation.pods()).flatMap((pod) => {
     const kubelet = others.find(({ machine }) => machine.name === pod.spec.nodeName)

@@ -10,10 +10,7 @@ import { todaysImage, type PodImage } from './images.ts'
 export async function provideMachines(
   images: readonly (() => Promise<PodImage>)[] = [todaysImage],
 ): Promise<string | undefined> {
-  const why =
-    (await provideImageTools()) ??
-    (await installContainerPrograms()) ??
-    (await provide('confluent'))
+  const why = (await provideImageTools()) ?? (await installContainerPrograms()) ?? (await provide('confluent'))
   if (why !== undefined) return why
   const archives: string[] = []
   for (const image of images) archives.push((await image()).archive)

@@ -42,7 +42,5 @@ export const orders: Shaking = {
 
 function permutations<T>(items: readonly T[]): T[][] {
   if (items.length === 0) return [[]]
-  return items.flatMap((first, at) =>
-    permutations(items.toSpliced(at, 1)).map((rest) => [first, ...rest]),
-  )
+  return items.flatMap((first, at) => permutations(items.toSpliced(at, 1)).map((rest) => [first, ...rest]))
 }

@@ -71,11 +71,7 @@ export async function members(installation: Installation) {
   return nodes.map((node) => ({ ...node, pod: node.raft?.split('.')[0] }))
 }
 
-async function scale(
-  installation: Installation,
-  nodes: number,
-  steps: () => Promise<void>,
-): Promise<void> {
+async function scale(installation: Installation, nodes: number, steps: () => Promise<void>): Promise<void> {
   const containers = async () =>
     (await installation.pods()).map(({ metadata, status }) => ({
       name: metadata.name,
@@ -106,9 +102,5 @@ async function dropPods(installation: Installation): Promise<void> {
 }
 
 async function untilPods(installation: Installation, count: number): Promise<void> {
-  await waitFor(
-    `${count} pods`,
-    60_000,
-    async () => (await installation.pods()).length === count || undefined,
-  )
+  await waitFor(`${count} pods`, 60_000, async () => (await installation.pods()).length === count || undefined)
 }

@@ -26,9 +26,7 @@ export const securedUpgrade: Scenario = {
   async run({ plane, say }) {
     const archives = await Promise.all(images.map(async (image) => (await image()).archive))
     const store = await imageStore(archives)
-    const kubelets = await Promise.all(
-      plane.machines.map((one) => Kubelet.start(plane, one, store)),
-    )
+    const kubelets = await Promise.all(plane.machines.map((one) => Kubelet.start(plane, one, store)))
     const chronik = (command: string, input = '') =>
       plane.kubectl(['exec', '-i', `${release}-0`, '--', 'chronik', ...command.split(' ')], input)
     const install = (from: string, tag: string) => {

@@ -29,8 +29,7 @@ export function scenarioOf(shaking: Shaking): Scenario {
       const [first, ...others] = images
       const all = [await first(), ...(await Promise.all(others.map((image) => image())))] as const
       const installation = await Installation.begin(stage, all, values)
-      for (let number = 0; number < stage.repeat; number++)
-        await shaking.round(installation, number)
+      for (let number = 0; number < stage.repeat; number++) await shaking.round(installation, number)
       for (const [figure, ms] of Object.entries(msAtMost)) {
         const greatest = installation.figures.greatest(figure)
         if (greatest > ms) installation.problem(`${figure}: ${greatest.toFixed(0)} of ${ms} ms`)

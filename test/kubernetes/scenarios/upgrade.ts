@@ -1,13 +1,7 @@
 // A released build becomes today's and goes back, each with its own chart and image.
 
 import { LATEST_RELEASE } from '../../../verify/released/releases.ts'
-import {
-  firstReleaseImage,
-  latestReleaseImage,
-  repository,
-  todaysImage,
-  type PodImage,
-} from './images.ts'
+import { firstReleaseImage, latestReleaseImage, repository, todaysImage, type PodImage } from './images.ts'
 import type { Installation } from './installation.ts'
 import type { Shaking } from './shaking.ts'
 
@@ -26,12 +20,7 @@ export const upgrades: readonly Shaking[] = [
   upgradeFrom('upgrade-from-0.1', '0.1.0', firstReleaseImage),
 ]
 
-export async function become(
-  installation: Installation,
-  image: () => Promise<PodImage>,
-): Promise<void> {
+export async function become(installation: Installation, image: () => Promise<PodImage>): Promise<void> {
   const { tag } = await image()
-  await installation.shake(`to the build ${tag}`, () =>
-    installation.change({ image: { repository, tag } }),
-  )
+  await installation.shake(`to the build ${tag}`, () => installation.change({ image: { repository, tag } }))
 }

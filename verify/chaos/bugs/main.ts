@@ -20,9 +20,7 @@ import { plantedBugs, type PlantedBug } from './planted.ts'
 const TRIES = 4
 const SIMULATOR_MS_MAX = 240_000
 
-const { values } = commandLine(import.meta.filename, {
-  options: { bug: { type: 'string' }, port: { type: 'string' } },
-})
+const { values } = commandLine(import.meta.filename, { options: { bug: { type: 'string' }, port: { type: 'string' } } })
 
 const nobody: LiveView = { phase() {}, progress() {}, note() {}, done() {} }
 
@@ -31,8 +29,7 @@ async function hunt(bug: PlantedBug): Promise<string[]> {
   if (bug.scenario === undefined) return bySimulator(bug.name)
   for (let seed = 1; seed <= TRIES; seed++) {
     const names = namesIn(await withBug(bug.name, bug.scenario, seed))
-    if (names.length > 0)
-      return names.map((name) => `${name} (chaos ${bug.scenario}, seed ${seed})`)
+    if (names.length > 0) return names.map((name) => `${name} (chaos ${bug.scenario}, seed ${seed})`)
   }
   return []
 }
@@ -60,9 +57,7 @@ function namesIn({ anomalies, end }: Findings): string[] {
 
 async function bySimulator(bug: string): Promise<string[]> {
   const main = path.join(import.meta.dirname, '../../sim/main.ts')
-  const done = await run(process.execPath, [main, '--bugs', '--bug', bug], {
-    timeoutMs: SIMULATOR_MS_MAX,
-  })
+  const done = await run(process.execPath, [main, '--bugs', '--bug', bug], { timeoutMs: SIMULATOR_MS_MAX })
   const found = /seeds (\d+): (.*)/.exec(done.stdout.toString())
   return found === null ? [] : [`${found[2]} (simulator, seed ${found[1]})`]
 }

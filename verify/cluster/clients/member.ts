@@ -19,12 +19,7 @@ const PAUSE_AFTER_ERROR_MS = 100
 
 const [bootstrap = '', topic = '', groupId = '', clientId = ''] = process.argv.slice(2)
 const cluster = new Cluster(nodeEnv(), { bootstrap: addressesOf(bootstrap), clientId })
-const consumer = new GroupConsumer(cluster, {
-  groupId,
-  topics: [topic],
-  startAt: 'beginning',
-  autoCommitMs: undefined,
-})
+const consumer = new GroupConsumer(cluster, { groupId, topics: [topic], startAt: 'beginning', autoCommitMs: undefined })
 let isOver = false
 process.stdin.on('end', () => (isOver = true)).resume()
 

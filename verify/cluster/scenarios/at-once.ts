@@ -50,9 +50,7 @@ async function killMajority(bench: Bench, driver: Driver): Promise<void> {
   await Promise.all(victims.map((id) => cluster.kill(id)))
   const goneMs = nowMs()
   await sleep(OUTAGE_MS)
-  const wrong = driver.deliveries.find(
-    ({ sentMs, outcome }) => sentMs >= goneMs && outcome === 'ok',
-  )
+  const wrong = driver.deliveries.find(({ sentMs, outcome }) => sentMs >= goneMs && outcome === 'ok')
   if (wrong !== undefined) bench.problem(`acknowledged without a majority: ${describe(wrong)}`)
   await startAgain(bench, driver, victims)
 }
@@ -71,9 +69,7 @@ async function startAgain(bench: Bench, driver: Driver, ids: readonly number[]):
   bench.figures.add('first acknowledgement of a client started with the nodes', firstMs)
   await Promise.all(starting)
   const next = await Promise.all(
-    bench.partitions.map((partition) =>
-      nextAcknowledgement(driver, partition, startedMs, RETURN_MS_MAX),
-    ),
+    bench.partitions.map((partition) => nextAcknowledgement(driver, partition, startedMs, RETURN_MS_MAX)),
   )
   bench.figures.add('next acknowledgement on every partition', Math.max(...next) - startedMs)
   const wholeMs = (await whole) - startedMs

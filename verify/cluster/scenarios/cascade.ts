@@ -52,8 +52,7 @@ async function oneRound(bench: Bench, driver: Driver): Promise<Row[]> {
   }
   await produce(`${all}/${all}: baseline`, driver.send(PER_PHASE, RATE))
   for (const id of cluster.ids.slice(0, -1)) {
-    const losesQuorum =
-      isMajority(cluster.up.length, all) && !isMajority(cluster.up.length - 1, all)
+    const losesQuorum = isMajority(cluster.up.length, all) && !isMajority(cluster.up.length - 1, all)
     const waiting = losesQuorum ? await waitingRequests(bench, id) : undefined
     await cluster.kill(id)
     const sending = driver.send(PER_PHASE, RATE)
@@ -85,15 +84,12 @@ function judge(bench: Bench, what: string, up: number, deliveries: readonly Deli
   const acknowledged = deliveries.filter(({ outcome }) => outcome === 'ok')
   const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
   const took = ({ sentMs, settledMs = Infinity }: Delivery) => settledMs - sentMs
-  const slowest = (list: readonly Delivery[]) =>
-    list.length === 0 ? '' : Math.round(Math.max(...list.map(took)))
+  const slowest = (list: readonly Delivery[]) => (list.length === 0 ? '' : Math.round(Math.max(...list.map(took))))
   if (isMajority(up, all)) bench.requireAcknowledged(what, deliveries)
   else {
     const first = acknowledged[0]
     if (first !== undefined) {
-      bench.problem(
-        `${what}: ${acknowledged.length} acknowledged without a majority, ${describe(first)}`,
-      )
+      bench.problem(`${what}: ${acknowledged.length} acknowledged without a majority, ${describe(first)}`)
     }
     const limitMs = clients[bench.client].failsWithinMs(TIMEOUT_MS) + LATE_MS_MAX
     const late = failed.find((delivery) => took(delivery) > limitMs)
@@ -105,13 +101,7 @@ function judge(bench: Bench, what: string, up: number, deliveries: readonly Deli
       bench.say(`${what}: ${list.length} × ${list[0]?.text}`)
     }
   }
-  return [
-    deliveries.length,
-    acknowledged.length,
-    failed.length,
-    slowest(acknowledged),
-    slowest(failed),
-  ]
+  return [deliveries.length, acknowledged.length, failed.length, slowest(acknowledged), slowest(failed)]
 }
 
 /**
@@ -128,9 +118,7 @@ async function waitingRequests(bench: Bench, killed: number): Promise<() => Prom
   )
   return async () => {
     const lostMs = nowMs()
-    const asked = direct.flatMap((to) =>
-      bench.partitions.map((partition) => to.produce(partition, BROKER_TIMEOUT_MS)),
-    )
+    const asked = direct.flatMap((to) => bench.partitions.map((partition) => to.produce(partition, BROKER_TIMEOUT_MS)))
     for (const { error, atMs } of await Promise.all(asked)) {
       bench.figures.add('a waiting request fails after the loss of the majority', atMs - lostMs)
       if (error === 'NONE') bench.problem('a request was acknowledged without a majority')

@@ -33,11 +33,7 @@ const paused: Fault = {
 }
 
 const cuts: readonly Fault[] = [
-  {
-    name: 'cut off',
-    begin: (bench, leader) => bench.cluster.links?.isolate(leader),
-    end: heal,
-  },
+  { name: 'cut off', begin: (bench, leader) => bench.cluster.links?.isolate(leader), end: heal },
   {
     name: 'unheard',
     begin: (bench, leader) => {
@@ -100,8 +96,7 @@ async function once(bench: Bench, driver: Driver, fault: Fault): Promise<void> {
     `a leader other than ${old}, which is ${fault.name}`,
     cutMs,
     RISES_MS_MAX,
-    ({ node, partition: which, leader }) =>
-      node !== old && which === PARTITION && leader >= 0 && leader !== old,
+    ({ node, partition: which, leader }) => node !== old && which === PARTITION && leader >= 0 && leader !== old,
   )
   const probedMs = await probing
   figures.add(`${fault.name}: new leader`, risen.atMs - cutMs)

@@ -44,9 +44,7 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
   const driver = await bench.driver({ timeoutMs: TIMEOUT_MS })
   const count = PER_PARTITION * partitions.length
   bench.requireAcknowledged('before', await driver.send(count, driver.rate))
-  const replicas = partitions.map(
-    (which) => monitor.view(cluster.ids[0] ?? 1, which)?.replicas ?? [],
-  )
+  const replicas = partitions.map((which) => monitor.view(cluster.ids[0] ?? 1, which)?.replicas ?? [])
   const leaders = partitions.map((which) => monitor.view(cluster.ids[0] ?? 1, which)?.leader)
   const victims = cluster.ids.slice(0, dead)
   await Promise.all(victims.map((id) => cluster.kill(id)))
@@ -67,15 +65,7 @@ async function refuse(bench: Bench, dead: number): Promise<void> {
       ...judge(bench, { works, isHidden }, mine),
     ]
   })
-  const head = [
-    'partition',
-    'replicas',
-    'alive',
-    'it',
-    'acknowledged',
-    'failed',
-    'slowest failure, ms',
-  ]
+  const head = ['partition', 'replicas', 'alive', 'it', 'acknowledged', 'failed', 'slowest failure, ms']
   for (const line of table(head, rows)) bench.say(line)
   await Promise.all(victims.map((id) => cluster.start(id)))
   await bench.whole()
@@ -90,10 +80,7 @@ function judge(
 ): number[] {
   const acknowledged = deliveries.filter(({ outcome }) => outcome === 'ok')
   const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
-  const slowest = Math.max(
-    0,
-    ...failed.map(({ sentMs, settledMs = Infinity }) => settledMs - sentMs),
-  )
+  const slowest = Math.max(0, ...failed.map(({ sentMs, settledMs = Infinity }) => settledMs - sentMs))
   if (works && !isHidden) bench.requireAcknowledged('with a majority of replicas', deliveries)
   if (!works && acknowledged[0] !== undefined) {
     bench.problem(`acknowledged without a majority of replicas: ${describe(acknowledged[0])}`)

@@ -17,8 +17,7 @@ const EXTRA_MIB = 48
 export const fullDisks: Scenario = {
   name: 'full-disks',
   what: 'fill all disks by producing, then apply each remedy of the runbook, without and with a restart',
-  holds:
-    'the reserved disk space stays free, offset commits still succeed, and writes resume within 30 s',
+  holds: 'the reserved disk space stays free, offset commits still succeed, and writes resume within 30 s',
   nodes: [3, 5],
   smallDisks: true,
   clientsTogether: ['chronik'],

@@ -39,13 +39,9 @@ export const idempotence: Scenario = {
   async run(bench) {
     await bench.open({ partitions: PARTITIONS, replicationFactor: 3, askEveryMs: ASK_EVERY_MS })
     const drivers = await Promise.all(
-      bench.options.clients.map((client) =>
-        bench.driver({ client, timeoutMs: TIMEOUT_MS, lingerMs: 0 }),
-      ),
+      bench.options.clients.map((client) => bench.driver({ client, timeoutMs: TIMEOUT_MS, lingerMs: 0 })),
     )
-    const cluster = new Cluster(bench.env, {
-      bootstrap: addressesOf(bench.cluster.bootstrap()),
-    })
+    const cluster = new Cluster(bench.env, { bootstrap: addressesOf(bench.cluster.bootstrap()) })
     await createTopic(cluster, { name: LARGE_TOPIC, partitions: 1, replicationFactor: 3 })
     const large = new Producer(cluster)
     const loads = drivers.map((driver) => driver.start(RECORDS_PER_SECOND))
@@ -120,8 +116,7 @@ async function untilFull({ cluster }: Bench, ids: readonly number[]): Promise<vo
     const samples = await scrape(addresses)
     const full = samples.filter(({ values }) => values['chronik_storage_full'] === 1)
     if (full.length === ids.length) return
-    if (nowMs() > endMs)
-      throw new Error(`of the full nodes ${ids.join(', ')}, ${full.length} noticed`)
+    if (nowMs() > endMs) throw new Error(`of the full nodes ${ids.join(', ')}, ${full.length} noticed`)
     await sleep(ASK_EVERY_MS)
   }
 }

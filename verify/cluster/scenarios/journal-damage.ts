@@ -35,17 +35,11 @@ export const journalDamage: Scenario = {
       figures.add('a node with a damaged journal answers', await cluster.start(victim))
       const wholeMs = (await bench.whole(HEAL_MS_MAX)) - startedMs
       figures.add('all its replicas in sync', wholeMs)
-      bench.say(
-        `flipped a byte of ${path.basename(file)} of node ${victim}; whole after ${wholeMs.toFixed(0)} ms`,
-      )
+      bench.say(`flipped a byte of ${path.basename(file)} of node ${victim}; whole after ${wholeMs.toFixed(0)} ms`)
       // Only with the healed one is there a majority now, where there are three.
       await cluster.kill(second)
       const goneMs = nowMs()
-      await Promise.all(
-        bench.partitions.map((partition) =>
-          nextAcknowledgement(driver, partition, goneMs, TIMEOUT_MS),
-        ),
-      )
+      await Promise.all(bench.partitions.map((partition) => nextAcknowledgement(driver, partition, goneMs, TIMEOUT_MS)))
       await cluster.start(second)
       await bench.whole(HEAL_MS_MAX)
     }

@@ -16,8 +16,7 @@ const BACK_IN_ISR_MS_MAX = 5_000
 export const leaderKill: Scenario = {
   name: 'leader-kill',
   what: 'SIGKILL the leader under load, then restart it; repeated as often as --repeat says',
-  holds:
-    'a new leader is elected, no produce fails, and the node leaves the ISR within 1 s and rejoins within 5 s',
+  holds: 'a new leader is elected, no produce fails, and the node leaves the ISR within 1 s and rejoins within 5 s',
   nodes: [3, 5, 7],
   async run(bench) {
     await bench.open({ partitions: 3, replicationFactor: Math.min(bench.options.nodes, 7) })
@@ -44,8 +43,7 @@ async function killOnce(bench: Bench, driver: Driver): Promise<void> {
     `a leader other than ${killed}`,
     killedMs,
     TIMEOUT_MS,
-    ({ node, partition, leader }) =>
-      node !== killed && partition === PARTITION && leader >= 0 && leader !== killed,
+    ({ node, partition, leader }) => node !== killed && partition === PARTITION && leader >= 0 && leader !== killed,
   )
   const acknowledgedMs = await nextAcknowledgement(driver, PARTITION, killedMs, TIMEOUT_MS)
   const probedMs = await probing
@@ -54,8 +52,7 @@ async function killOnce(bench: Bench, driver: Driver): Promise<void> {
     `node ${killed} out of the in-sync replicas`,
     killedMs,
     TIMEOUT_MS,
-    ({ node, partition, isr }) =>
-      node !== killed && partition === PARTITION && !isr.includes(killed),
+    ({ node, partition, isr }) => node !== killed && partition === PARTITION && !isr.includes(killed),
   )
   figures.add('new leader after the kill', elected.atMs - killedMs)
   figures.add('next acknowledgement after the kill', acknowledgedMs - killedMs)
@@ -69,9 +66,7 @@ async function killOnce(bench: Bench, driver: Driver): Promise<void> {
     bench.problem(`node ${killed} left the ISR after ${(left.atMs - killedMs).toFixed(0)} ms`)
   }
   if (wholeMs - answeredMs > BACK_IN_ISR_MS_MAX) {
-    bench.problem(
-      `node ${killed} was back in the ISR after ${(wholeMs - answeredMs).toFixed(0)} ms`,
-    )
+    bench.problem(`node ${killed} was back in the ISR after ${(wholeMs - answeredMs).toFixed(0)} ms`)
   }
   const { leader, epoch } = elected
   bench.say(

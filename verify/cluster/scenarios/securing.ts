@@ -51,10 +51,7 @@ interface Files {
   readonly closed: (id: number) => readonly string[]
 }
 
-const securedAddress = ({ cluster }: Bench, id: number) => ({
-  host: '127.0.0.1',
-  port: cluster.tapPort(id),
-})
+const securedAddress = ({ cluster }: Bench, id: number) => ({ host: '127.0.0.1', port: cluster.tapPort(id) })
 
 const securedBootstrap = (bench: Bench): string =>
   bench.cluster.ids.map((id) => `127.0.0.1:${bench.cluster.tapPort(id)}`).join(',')
@@ -64,11 +61,7 @@ async function makeFiles(bench: Bench): Promise<Files> {
   const { cluster, options } = bench
   const made = await SecureDirectory.open(path.join(options.directory, 'secure'))
   const shared = { secret: randomText(), adminPassword: randomText(), httpToken: randomText() }
-  const peers = cluster.ids.map((nodeId) => ({
-    nodeId,
-    host: '127.0.0.1',
-    port: cluster.raftPort(nodeId),
-  }))
+  const peers = cluster.ids.map((nodeId) => ({ nodeId, host: '127.0.0.1', port: cluster.raftPort(nodeId) }))
   for (const nodeId of cluster.ids) {
     const node = {
       nodeId,

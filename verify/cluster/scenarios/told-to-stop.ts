@@ -42,8 +42,7 @@ export const toldToStop: Scenario = {
     await load.stop()
     // kcat exits as soon as it can reach no node at all, where other clients wait.
     const isExcused = ({ settledMs = Infinity }: Delivery): boolean =>
-      bench.client === 'kcat' &&
-      outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
+      bench.client === 'kcat' && outages.some(({ fromMs, toMs }) => settledMs >= fromMs && settledMs <= toMs)
     bench.requireAcknowledged(
       'under load',
       driver.deliveries.filter((one) => !isExcused(one)),
@@ -68,9 +67,7 @@ async function inSync({ cluster }: Bench, id: number): Promise<void> {
   const url = `http://127.0.0.1:${cluster.httpPort(id)}/readyz?in-sync`
   await waitFor(`${url} says yes`, BACK_MS_MAX, async () => {
     // Nobody answers before the node listens.
-    const answer = await fetch(url, { signal: AbortSignal.timeout(BACK_MS_MAX) }).catch(
-      () => undefined,
-    )
+    const answer = await fetch(url, { signal: AbortSignal.timeout(BACK_MS_MAX) }).catch(() => undefined)
     return answer?.status === 200 ? true : undefined
   })
 }

@@ -7,12 +7,7 @@ import path from 'node:path'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
 import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild, whyMissing } from '../../released/checkout.ts'
-import {
-  FIRST_RELEASE,
-  LATEST_RELEASE,
-  type Release,
-  RELEASE_0_2,
-} from '../../released/releases.ts'
+import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../released/releases.ts'
 import type { Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
@@ -99,9 +94,7 @@ async function tryRollback(bench: Bench, id: number, released: string): Promise<
     () => 'none',
     (error: unknown) => String(error),
   )
-  const said = /(?:has|is at) ((?:storage format|formats of level|feature level) .*)/.exec(
-    refusal,
-  )?.[1]
+  const said = /(?:has|is at) ((?:storage format|formats of level|feature level) .*)/.exec(refusal)?.[1]
   if (said === undefined) bench.problem(`the released build on today's data: ${refusal}`)
   else bench.say(`the released build on today's data: ${said}`)
   await cluster.stop(id)
@@ -169,9 +162,7 @@ class Rounds {
   async #settled(): Promise<void> {
     const isOpen = ({ settledMs }: Delivery): boolean => settledMs === undefined
     const open = this.#clients.driver.deliveries.filter(isOpen)
-    await waitFor('answers to what was under way', TIMEOUT_MS, () =>
-      open.some(isOpen) ? undefined : true,
-    )
+    await waitFor('answers to what was under way', TIMEOUT_MS, () => (open.some(isOpen) ? undefined : true))
   }
 
   /** Returns what clients were told, numbers left out. */

@@ -2,12 +2,7 @@
 
 import type { Check, Model } from '../model.ts'
 import { describeStep, setOf } from './steps.ts'
-import {
-  largeMembershipBounds,
-  type MembershipBounds,
-  membershipVariants,
-  soundMembershipBounds,
-} from './variants.ts'
+import { largeMembershipBounds, type MembershipBounds, membershipVariants, soundMembershipBounds } from './variants.ts'
 
 export const membershipModel: Model = {
   name: 'membership',
@@ -59,8 +54,7 @@ ${script.length === 0 ? 'SYMMETRY Symmetry' : ''}
 }
 
 function describeBounds(bounds: MembershipBounds): string {
-  const count = (n = 0, what = ''): string[] =>
-    n === 0 ? [] : [`${n} ${what}${n === 1 ? '' : 's'}`]
+  const count = (n = 0, what = ''): string[] => (n === 0 ? [] : [`${n} ${what}${n === 1 ? '' : 's'}`])
   return [
     bounds.concurrent === true ? 'concurrent' : 'sequential',
     ...count(bounds.nodes.length, 'node'),

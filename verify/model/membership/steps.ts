@@ -6,8 +6,7 @@ export type Step = string
 
 export const setOf = (nodes: string): string => `{${nodes.split('').join(', ')}}`
 
-export const step = (action: string, ...args: (string | number)[]): Step =>
-  `<<"${action}", ${args.join(', ')}>>`
+export const step = (action: string, ...args: (string | number)[]): Step => `<<"${action}", ${args.join(', ')}>>`
 
 /** `'abc'` is a set of voters, and `'abc>abd'` a joint pair. */
 function pairOf(configuration: string): string[] {
@@ -20,8 +19,7 @@ export const stored = (nodes: string, epoch: number, record = 0): Step[] =>
   nodes.split('').map((node) => step('Store', node, epoch, epoch, record))
 
 /** An election of the sequential level. */
-export const elected = (leader: string, configuration: string): Step =>
-  step('Elect', leader, ...pairOf(configuration))
+export const elected = (leader: string, configuration: string): Step => step('Elect', leader, ...pairOf(configuration))
 
 /** An election of the concurrent level. */
 export const won = (leader: string, term: number, by: string, configuration: string): Step[] => [

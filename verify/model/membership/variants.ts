@@ -85,10 +85,7 @@ const blocks = variant('Electable')
 const changing = (epochs: number, ...steps: Step[][]): MembershipBounds => {
   return { ...four, epochs, script: [elected('a', 'abc>abd'), ...steps.flat()] }
 }
-const jointWithRecord = {
-  ...changing(3, [step('Produce', 1)], stored('a', 1, 1), stored('bd', 1)),
-  records: 1,
-}
+const jointWithRecord = { ...changing(3, [step('Produce', 1)], stored('a', 1, 1), stored('bd', 1)), records: 1 }
 const finalOnlyOnD = changing(4, stored('ab', 1), [elected('a', 'abd')], stored('d', 2))
 const changedWith = (holders: string): MembershipBounds =>
   changing(3, stored(holders, 1), [elected('a', 'abd')], stored('ad', 2))
@@ -105,16 +102,8 @@ export const membershipVariants: readonly MembershipVariant[] = [
     'a replica whose log start has passed the last epoch start uses the initial voters',
     jointWithRecord,
   ),
-  loses(
-    'elected-by-old-set',
-    'a majority of the old voters elects in a joint epoch',
-    changing(3, stored('ab', 1)),
-  ),
-  loses(
-    'elected-by-new-set',
-    'a majority of the new voters elects in a joint epoch',
-    changing(3, stored('d', 1)),
-  ),
+  loses('elected-by-old-set', 'a majority of the old voters elects in a joint epoch', changing(3, stored('ab', 1))),
+  loses('elected-by-new-set', 'a majority of the new voters elects in a joint epoch', changing(3, stored('d', 1))),
   loses('elected-by-union', 'a majority of both sets taken together elects', {
     ...five,
     epochs: 3,
@@ -130,11 +119,7 @@ export const membershipVariants: readonly MembershipVariant[] = [
     epochs: 2,
     script: [elected('a', 'abc>ade')],
   }),
-  loses(
-    'learner-counts-itself',
-    'a replica that is in neither set campaigns and counts its own vote',
-    two,
-  ),
+  loses('learner-counts-itself', 'a replica that is in neither set campaigns and counts its own vote', two),
   blocks('only-members-vote', 'a replica votes only if its own configuration names it', two),
   splits('learner-campaigns', 'a replica that is in neither set campaigns', {
     ...concurrent,
@@ -157,46 +142,23 @@ export const membershipVariants: readonly MembershipVariant[] = [
     'the new voters take over before a joint epoch start is committed, as when offsets are compared',
     changing(3, stored('d', 1)),
   ),
-  loses(
-    'earlier-equal-pair-counts',
-    'the joint epoch of an earlier, equal change counts as committed',
-    {
-      ...four,
-      epochs: 7,
-      script: [...readded, ...stored('abc', 4), elected('a', 'abc>abd'), ...stored('a', 5)],
-    },
-  ),
-  loses(
-    'joint-goes-back',
-    'a change is cancelled by going back from the joint epoch to the old voters',
-    finalOnlyOnD,
-  ),
-  blocks(
-    'removed-voter-finishes',
-    'a leader that is not among the new voters begins their epoch',
-    two,
-  ),
-  blocks(
-    'learner-gets-uncommitted',
-    'a replica that is in neither set is sent uncommitted entries',
-    two,
-  ),
-  loses('reset-without-floor', 'a log reset sets no floor', {
-    ...changedWith('abd'),
-    resets: true,
+  loses('earlier-equal-pair-counts', 'the joint epoch of an earlier, equal change counts as committed', {
+    ...four,
+    epochs: 7,
+    script: [...readded, ...stored('abc', 4), elected('a', 'abc>abd'), ...stored('a', 5)],
   }),
+  loses('joint-goes-back', 'a change is cancelled by going back from the joint epoch to the old voters', finalOnlyOnD),
+  blocks('removed-voter-finishes', 'a leader that is not among the new voters begins their epoch', two),
+  blocks('learner-gets-uncommitted', 'a replica that is in neither set is sent uncommitted entries', two),
+  loses('reset-without-floor', 'a log reset sets no floor', { ...changedWith('abd'), resets: true }),
   loses('campaign-below-floor', 'a replica campaigns although its log ends below its floor', {
     ...changedWith('abd'),
     resets: true,
   }),
-  blocks(
-    'delete-in-joint-epoch',
-    'a removed replica deletes its data once the joint epoch is committed',
-    {
-      ...two,
-      deletes: true,
-    },
-  ),
+  blocks('delete-in-joint-epoch', 'a removed replica deletes its data once the joint epoch is committed', {
+    ...two,
+    deletes: true,
+  }),
   loses('delete-despite-later-epoch', 'a replica that was added again obeys its earlier removal', {
     ...four,
     epochs: 5,
@@ -216,19 +178,15 @@ export const membershipVariants: readonly MembershipVariant[] = [
       ...[...won('b', 3, 'cd', 'abd'), ...stored('bd', 3)],
     ],
   }),
-  splits(
-    'tombstone-without-vote',
-    'a deleted replica that is created again may vote in its last term',
-    {
-      ...concurrent,
-      epochs: 5,
-      deletes: true,
-      script: [
-        ...[...removed, ...won('a', 3, 'd', 'abd>abc'), ...stored('abd', 3)],
-        ...[...won('a', 4, 'b', 'abc'), ...stored('ab', 4), ...won('a', 5, 'c', 'abc')],
-      ],
-    },
-  ),
+  splits('tombstone-without-vote', 'a deleted replica that is created again may vote in its last term', {
+    ...concurrent,
+    epochs: 5,
+    deletes: true,
+    script: [
+      ...[...removed, ...won('a', 3, 'd', 'abd>abc'), ...stored('abd', 3)],
+      ...[...won('a', 4, 'b', 'abc'), ...stored('ab', 4), ...won('a', 5, 'c', 'abc')],
+    ],
+  }),
   loses(
     'heal-asks-new-set',
     'a suspect is healed in a joint epoch once the new voters have confirmed the term',

@@ -47,9 +47,7 @@ function nodesOf(bounds: Bounds): string[] {
 
 /** The names of the voters, and the script. */
 function moduleOf(bounds: Bounds, script: readonly Step[]): string {
-  const quoted = script.map(
-    ([action, ...args]) => `<<${[`"${action}"`, ...args.map(String)].join(', ')}>>`,
-  )
+  const quoted = script.map(([action, ...args]) => `<<${[`"${action}"`, ...args.map(String)].join(', ')}>>`)
   return `---- MODULE MC ----
 EXTENDS Replication
 CONSTANTS ${nodesOf(bounds).join(', ')}

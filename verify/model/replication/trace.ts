@@ -55,20 +55,13 @@ function inWords(action: string, args: readonly string[]): string {
 /** Each node and its state in words, from the variables `role` and `disk`. */
 function replicasOf(flat: string): Map<string, string> {
   const roles = new Map(
-    [...valueOf(flat, 'role').matchAll(/(\w+) :> "(\w+)"/g)].map(([, node = '', role = '']) => [
-      node,
-      role,
-    ]),
+    [...valueOf(flat, 'role').matchAll(/(\w+) :> "(\w+)"/g)].map(([, node = '', role = '']) => [node, role]),
   )
   const found = new Map<string, string>()
-  for (const [, node = '', disk = ''] of valueOf(flat, 'disk').matchAll(
-    /(\w+) :> (.*?)(?= @@|\s*\)$|$)/g,
-  )) {
+  for (const [, node = '', disk = ''] of valueOf(flat, 'disk').matchAll(/(\w+) :> (.*?)(?= @@|\s*\)$|$)/g)) {
     const states = [...disk.matchAll(/\[(.*?)\]/g)].map(([, fields = '']) => fields)
     const [durable = '', accepted = ''] = [states[0], states.at(-1)]
-    const logs = [durable, accepted].map((state) =>
-      logInWords(/log \|-> (<<.*>>)/.exec(state)?.[1]),
-    )
+    const logs = [durable, accepted].map((state) => logInWords(/log \|-> (<<.*>>)/.exec(state)?.[1]))
     const unsynced = logs[0] === logs[1] ? '' : ` (durable: ${logs[0]})`
     const damaged = durable.includes('suspect |-> TRUE') ? ', suspect' : ''
     const term = /term \|-> (\d+)/.exec(accepted)?.[1]

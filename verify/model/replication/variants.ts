@@ -28,14 +28,7 @@ export interface Variant {
   readonly script: readonly Step[]
 }
 
-const small: Bounds = {
-  voters: 3,
-  epochs: 2,
-  records: 1,
-  unsynced: 2,
-  damages: 0,
-  slowFollowers: false,
-}
+const small: Bounds = { voters: 3, epochs: 2, records: 1, unsynced: 2, damages: 0, slowFollowers: false }
 
 /** Within these bounds the sound rules are checked. */
 export interface Scope {
@@ -77,13 +70,7 @@ const threeLeaders: readonly Step[] = [
 ]
 
 export const variants: readonly Variant[] = [
-  {
-    name: 'vote-not-persisted',
-    law: 'R2',
-    breaks: 'a vote is sent before it is durable',
-    bounds: small,
-    script: [],
-  },
+  { name: 'vote-not-persisted', law: 'R2', breaks: 'a vote is sent before it is durable', bounds: small, script: [] },
   {
     name: 'leader-counts-unsynced',
     law: 'R2',
@@ -150,16 +137,14 @@ export const variants: readonly Variant[] = [
   {
     name: 'truncate-to-message-end',
     law: 'R1',
-    breaks:
-      "a follower's log is truncated at the end of an append message, even without a conflict",
+    breaks: "a follower's log is truncated at the end of an append message, even without a conflict",
     bounds: small,
     script: [],
   },
   {
     name: 'truncate-by-offset',
     law: 'R1',
-    breaks:
-      'a follower truncates by offset before it appends, which also removes the epoch starts at that offset',
+    breaks: 'a follower truncates by offset before it appends, which also removes the epoch starts at that offset',
     bounds: small,
     script: [],
   },
@@ -173,8 +158,7 @@ export const variants: readonly Variant[] = [
   {
     name: 'commit-from-log-end',
     law: 'R9',
-    breaks:
-      "a follower's commit position is min(leader's commit, own log end), regardless of its last epoch",
+    breaks: "a follower's commit position is min(leader's commit, own log end), regardless of its last epoch",
     bounds: { ...small, epochs: 3, unsynced: 1 },
     script: [],
   },
@@ -188,8 +172,7 @@ export const variants: readonly Variant[] = [
   {
     name: 'acks-survive-damage',
     law: 'R5',
-    breaks:
-      'a leader still counts the acknowledgements that a replica sent before its data was damaged',
+    breaks: 'a leader still counts the acknowledgements that a replica sent before its data was damaged',
     bounds: { ...small, damages: 1 },
     script: [
       ['Vote', 'b', 'a', 1],
@@ -219,8 +202,7 @@ export const variants: readonly Variant[] = [
   {
     name: 'heal-with-a-majority',
     law: 'R5',
-    breaks:
-      'a damaged replica counts as recovered once a majority has reported its term, instead of every other voter',
+    breaks: 'a damaged replica counts as recovered once a majority has reported its term, instead of every other voter',
     bounds: { ...small, voters: 5, damages: 1 },
     script: [
       ['Vote', 'b', 'a', 1],
@@ -268,8 +250,7 @@ export const variants: readonly Variant[] = [
   {
     name: 'begin-anew-in-any-case',
     law: 'R10',
-    breaks:
-      'a replica discards its log when the leader asks, even if it has not missed any compacted tombstones',
+    breaks: 'a replica discards its log when the leader asks, even if it has not missed any compacted tombstones',
     bounds: { ...small, compacted: true },
     script: [],
   },

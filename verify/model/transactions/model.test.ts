@@ -15,7 +15,5 @@ test('the variants are exactly the rules that the specification can break', () =
 test('every step of the specification is described in words', () => {
   assert.deepEqual(namesIn(/last' = <<"(\w+)"/g), new Set(Object.keys(STEP_TEXTS)))
   const states = ['/\\ last = <<"Init">>', '/\\ term = 1\n/\\ last = <<"Produce", 2, "output">>']
-  assert.deepEqual(transactionsModel.describeTrace(states), [
-    '  1. the batch of transaction 2 is appended to output',
-  ])
+  assert.deepEqual(transactionsModel.describeTrace(states), ['  1. the batch of transaction 2 is appended to output'])
 })

@@ -10,10 +10,7 @@ import {
 
 export const transactionsModel: Model = {
   name: 'transactions',
-  sound: (large) =>
-    (large ? largeTransactionBounds : soundTransactionBounds).map((bounds) =>
-      check('sound', bounds),
-    ),
+  sound: (large) => (large ? largeTransactionBounds : soundTransactionBounds).map((bounds) => check('sound', bounds)),
   variants: transactionVariants.map(({ name, breaks, bounds }) => {
     return { ...check(name, bounds), name, breaks }
   }),

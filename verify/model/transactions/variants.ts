@@ -18,13 +18,7 @@ export interface TransactionVariant {
   readonly bounds: TransactionBounds
 }
 
-const v1: TransactionBounds = {
-  versions: [1],
-  transactions: 2,
-  failovers: 0,
-  offsets: false,
-  orphans: false,
-}
+const v1: TransactionBounds = { versions: [1], transactions: 2, failovers: 0, offsets: false, orphans: false }
 const v2: TransactionBounds = { ...v1, versions: [2] }
 const both: TransactionBounds = { ...v1, versions: [1, 2] }
 
@@ -72,11 +66,7 @@ export const transactionVariants: readonly TransactionVariant[] = [
     breaks: 'version 2 keeps the producer epoch, so a delayed batch joins the next transaction',
     bounds: v2,
   },
-  {
-    name: 'delayed-end-accepted',
-    breaks: 'a delayed EndTxn of version 1 ends the next transaction',
-    bounds: v1,
-  },
+  { name: 'delayed-end-accepted', breaks: 'a delayed EndTxn of version 1 ends the next transaction', bounds: v1 },
   {
     name: 'append-without-join',
     breaks: "a transaction's first batch is appended without asking the coordinator",
@@ -144,8 +134,7 @@ export const transactionVariants: readonly TransactionVariant[] = [
   },
   {
     name: 'orphan-abort-ignores-appends',
-    breaks:
-      'an orphan is aborted although its producer has appended since the coordinator was asked',
+    breaks: 'an orphan is aborted although its producer has appended since the coordinator was asked',
     bounds: { ...v1, transactions: 1, orphans: true },
   },
 ]

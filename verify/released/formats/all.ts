@@ -16,12 +16,5 @@ import { stored } from './stored.ts'
 
 export { CallMethod, Rpc, fillDirectory, FrameKind, readDirectory, Reader }
 export const configs = { names: configNames, findingProblem, settingProblem }
-export const formats = [
-  ...stored,
-  ...inDirectory,
-  ...replicated,
-  ...meeting,
-  ...sent,
-  ...controllerCalls,
-]
+export const formats = [...stored, ...inDirectory, ...replicated, ...meeting, ...sent, ...controllerCalls]
 export const conversations = [...groupCalls, ...serverCalls]

@@ -1,14 +1,7 @@
 // Calls between nodes. Their bodies are made and read inside of what asks and answers, so both sides are played here: a node of one
 // build asks, the others are of another. (The controller's have a codec: `commands.ts`.)
 
-import {
-  asLeaderEpoch,
-  asLogId,
-  asNodeId,
-  asOffset,
-  type LogId,
-  type NodeId,
-} from '../../../src/base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId, type NodeId } from '../../../src/base/brand.ts'
 import type { Timers } from '../../../src/env/env.ts'
 import type { Rpc } from '../../../src/cluster/rpc.ts'
 import type { RaftGroup } from '../../../src/replication/group.ts'
@@ -32,9 +25,7 @@ export interface Conversation {
 }
 
 const LARGE = 2 ** 40 + 77
-const [one, two, three, four] = [1, 2, 3, 2 ** 31 - 1].map(asNodeId) as [
-  ...[NodeId, NodeId, NodeId, NodeId],
-]
+const [one, two, three, four] = [1, 2, 3, 2 ** 31 - 1].map(asNodeId) as [...[NodeId, NodeId, NodeId, NodeId]]
 const term = asLeaderEpoch(7)
 const end = { epoch: term, offset: asOffset(LARGE) }
 const voters = [one, two, three].map((nodeId) => ({ nodeId, directoryId: `directory ${nodeId}` }))
@@ -165,10 +156,7 @@ const healings: Conversation = {
         ...{ id, voters, raft: { role: 'leader', commit: end, followers, voters: voterSet } },
         sendSnapshot: (to: NodeId) => hear(['snapshot', id, to]),
         stored: {
-          ...{
-            end: { offset: damage.to },
-            tombstonesRemovedBelow: id === 'forgotten' ? damage.to : 5,
-          },
+          ...{ end: { offset: damage.to }, tombstonesRemovedBelow: id === 'forgotten' ? damage.to : 5 },
           read: ({ from, below }: { readonly from: number; readonly below: number }) => {
             hear([id, from, below])
             return Promise.resolve({ chunks: [batch] })
@@ -220,11 +208,7 @@ const losses: Conversation = {
   serve: (calls, hear) => void lossAcceptance(two, calls, hear),
   heard: [['lost', 1_000_000], 'new disk'],
   learned: [
-    {
-      newDisks: [two, three],
-      silent: [],
-      groups: [['lost', [one, two, three].map((node) => [node, stateOf(node)])]],
-    },
+    { newDisks: [two, three], silent: [], groups: [['lost', [one, two, three].map((node) => [node, stateOf(node)])]] },
     [['lost', { kind: 'lost', clear: [two], term: 1_000_000 }]],
     true,
   ],

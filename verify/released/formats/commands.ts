@@ -81,10 +81,7 @@ export const commands: {
     [{ ...refused, name: 't' }],
   ],
   alterConfigs: [
-    [
-      [{ resourceType: 2, resourceName: 't', configs: [{ name: 'retention.ms', value: '1' }] }],
-      validateOnly,
-    ],
+    [[{ resourceType: 2, resourceName: 't', configs: [{ name: 'retention.ms', value: '1' }] }], validateOnly],
     [altered],
   ],
   incrementalAlterConfigs: [

@@ -19,12 +19,7 @@ export function findingProblem(kind: ConfigKind, name: string, text: string): st
   return problemOf(kind, name, text, false)
 }
 
-function problemOf(
-  kind: ConfigKind,
-  name: string,
-  text: string,
-  honoured: boolean,
-): string | undefined {
+function problemOf(kind: ConfigKind, name: string, text: string, honoured: boolean): string | undefined {
   const definition = Object.entries(TABLES[kind]).find(([known]) => known === name)?.[1]
   // What a build does not know it does not look at.
   if (definition === undefined) return undefined

@@ -9,12 +9,7 @@ import { IDENTITY_FILE } from '../../../src/storage/identity.ts'
 import { openStore } from '../../../src/storage/open-store.ts'
 import { REPLACED_FILE, ReplacedDirectories } from '../../../src/storage/replaced-directories.ts'
 import type { SegmentInfo, StoredLog } from '../../../src/storage/store.ts'
-import {
-  beginAnew,
-  beginAsSuspect,
-  isSuspect,
-  SUSPECT_FILE,
-} from '../../../src/storage/suspicion.ts'
+import { beginAnew, beginAsSuspect, isSuspect, SUSPECT_FILE } from '../../../src/storage/suspicion.ts'
 import { SMALL_LOG, SMALL_STORE } from '../../../src/storage/testing/batches.ts'
 import { append, DIRECTORY, position, World } from '../../../src/storage/testing/world.ts'
 import { type Format, format } from './format.ts'
@@ -28,11 +23,7 @@ async function fileOf(name: string, work: (world: World) => Promise<unknown>): P
 }
 
 /** What `work` makes of the file. */
-async function withFile<T>(
-  name: string,
-  bytes: Uint8Array,
-  work: (env: Env) => Promise<T>,
-): Promise<T> {
+async function withFile<T>(name: string, bytes: Uint8Array, work: (env: Env) => Promise<T>): Promise<T> {
   const world = new World()
   await world.do(world.env.disk.makeDirectory(DIRECTORY))
   await world.do(writeFileWhole(world.env.disk, DIRECTORY, name, bytes))
@@ -43,12 +34,8 @@ async function withFile<T>(
 function drawing(env: Env, id: string): Env {
   const { random } = env
   const drawn = Buffer.from(id, 'base64url')
-  const bytes = (count: number): Uint8Array =>
-    count === drawn.length ? drawn : random.bytes(count)
-  return {
-    ...env,
-    random: { bytes, float: () => random.float(), below: (bound) => random.below(bound) },
-  }
+  const bytes = (count: number): Uint8Array => (count === drawn.length ? drawn : random.bytes(count))
+  return { ...env, random: { bytes, float: () => random.float(), below: (bound) => random.below(bound) } }
 }
 
 const identity = format<string>({
@@ -74,11 +61,7 @@ const replaced = format<readonly string[]>({
       await world.do(known.accept(ids))
     }),
   read: (bytes) =>
-    withFile(
-      REPLACED_FILE,
-      bytes,
-      async ({ disk }) => (await ReplacedDirectories.open(disk, DIRECTORY)).all,
-    ),
+    withFile(REPLACED_FILE, bytes, async ({ disk }) => (await ReplacedDirectories.open(disk, DIRECTORY)).all),
 })
 
 const suspect = format<'begun' | 'setting-aside'>({
@@ -88,8 +71,7 @@ const suspect = format<'begun' | 'setting-aside'>({
     fileOf(SUSPECT_FILE, async (world) => {
       if (stage === 'begun') return world.do(beginAsSuspect(world.env, DIRECTORY))
       // Nothing is set aside.
-      world.disk.holds = ({ operation, path }) =>
-        operation === 'rename' && !path.endsWith(SUSPECT_FILE)
+      world.disk.holds = ({ operation, path }) => operation === 'rename' && !path.endsWith(SUSPECT_FILE)
       void beginAnew(world.env, DIRECTORY, 'some damage')
       return world.pass(1_000)
     }),
@@ -127,10 +109,7 @@ export async function fillDirectory(env: Env): Promise<void> {
   await rewriter!.write(fillerBatch(range.from, last, position(1, 0).epoch))
   await rewriter!.commit({ tombstonesRemovedBelow: last })
   await log.snapshots.save(position(1, 3), Uint8Array.of(7))
-  make('b').install({
-    logStart: asOffset(40),
-    epochs: [{ epoch: position(5, 0).epoch, start: asOffset(40) }],
-  })
+  make('b').install({ logStart: asOffset(40), epochs: [{ epoch: position(5, 0).epoch, start: asOffset(40) }] })
   make('c')
   store.drop(asLogId('c'))
   await store.flush()
@@ -150,11 +129,7 @@ export async function readDirectory(env: Env): Promise<unknown> {
     }
     logs.push({
       ...{ id, descriptor, logStart, end, hardState, tombstonesRemovedBelow, damage },
-      ...{
-        epochs: log.epochs.entries,
-        bytes: Buffer.concat(parts),
-        segments: log.segments().map(inLog),
-      },
+      ...{ epochs: log.epochs.entries, bytes: Buffer.concat(parts), segments: log.segments().map(inLog) },
       snapshot: await log.snapshots.latest(end.offset),
     })
   }
@@ -164,12 +139,6 @@ export async function readDirectory(env: Env): Promise<unknown> {
 export const inDirectory: readonly Format[] = [identity, replaced, suspect]
 
 /** Without what its file tells. */
-const inLog = ({
-  baseOffset,
-  endOffset,
-  bytes,
-  maxTimestampMs,
-  firstTimestampMs,
-}: SegmentInfo) => ({
+const inLog = ({ baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs }: SegmentInfo) => ({
   ...{ baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs },
 })

@@ -28,9 +28,7 @@ export function plain(value: unknown): unknown {
   if (value instanceof Set) return [...value].map(plain)
   if (isMap(value)) return [...value.entries()].map(plain)
   return Object.fromEntries(
-    Object.entries(value).flatMap(([name, field]) =>
-      field === undefined ? [] : [[name, plain(field)]],
-    ),
+    Object.entries(value).flatMap(([name, field]) => (field === undefined ? [] : [[name, plain(field)]])),
   )
 }
 

@@ -24,9 +24,7 @@ const identity = { nodeId: one, directoryId: 'F5cW+1.q0Xe', bootId: 'boot' }
 const nonce = Uint8Array.from({ length: 32 }, (_, i) => 255 - i)
 
 const handshakeMessages: {
-  readonly [Kind in HandshakeMessage['kind']]: readonly (HandshakeMessage & {
-    readonly kind: Kind
-  })[]
+  readonly [Kind in HandshakeMessage['kind']]: readonly (HandshakeMessage & { readonly kind: Kind })[]
 } = {
   hello: [
     { kind: 'hello', lane: 'control', hasSecret: true, from: identity, to: two, nonce },
@@ -58,10 +56,7 @@ type Secret = 'with a secret' | 'without'
 const accepting = { nodeId: two, directoryId: 'directory of the other', bootId: 'its boot' }
 
 /** Both sides with what is drawn at random held fast. */
-function sides(secret: Secret): {
-  readonly dialler: DiallerHandshake
-  readonly acceptor: AcceptorHandshake
-} {
+function sides(secret: Secret): { readonly dialler: DiallerHandshake; readonly acceptor: AcceptorHandshake } {
   const known = secret === 'without' ? undefined : Buffer.from('known to all nodes')
   const options = { secret: known, nonce }
   return {
@@ -116,10 +111,7 @@ const formation = format<FormationStatus>({
   values: [
     emptyStatus,
     { ...emptyStatus, lost: true, replaced: ['F5cW+1.q0Xe', 'x+2.y'], asks: 'F5cW+2.9aLm' },
-    {
-      ...{ ...emptyStatus, whole: true },
-      formed: { clusterId: 'kX3tPq9WQ0mZr5uYf2bN1A', voters: [[1, 'F5cW']] },
-    },
+    { ...{ ...emptyStatus, whole: true }, formed: { clusterId: 'kX3tPq9WQ0mZr5uYf2bN1A', voters: [[1, 'F5cW']] } },
   ],
   write: encodeStatus,
   read: decodeStatus,

@@ -14,10 +14,7 @@ import {
   encodeMetadataRecord,
   type MetadataRecord,
 } from '../../../src/controller/metadata-records.ts'
-import {
-  decodeMetadataSnapshot,
-  encodeMetadataSnapshot,
-} from '../../../src/controller/metadata-snapshot.ts'
+import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/controller/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA } from '../../../src/controller/metadata-state.ts'
 import { groupPartition } from '../../../src/groups/group-partition.ts'
 import {
@@ -27,15 +24,8 @@ import {
   type OffsetEntry,
   type OffsetRecord,
 } from '../../../src/groups/group-records.ts'
-import {
-  decodeDescriptor,
-  encodeDescriptor,
-  type RaftConfiguration,
-} from '../../../src/replication/descriptor.ts'
-import {
-  decodeProducerSnapshot,
-  encodeProducerSnapshot,
-} from '../../../src/partition/producer-snapshot.ts'
+import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from '../../../src/replication/descriptor.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../../src/partition/producer-snapshot.ts'
 import { type ProducerEntry, ProducerState } from '../../../src/partition/producer-state.ts'
 import { type Format, format } from './format.ts'
 
@@ -75,9 +65,7 @@ type Later =
 
 /** By type, so that none is forgotten. */
 const metadataRecords: {
-  readonly [Type in Exclude<MetadataRecord['type'], Later>]: readonly (MetadataRecord & {
-    readonly type: Type
-  })[]
+  readonly [Type in Exclude<MetadataRecord['type'], Later>]: readonly (MetadataRecord & { readonly type: Type })[]
 } = {
   cluster: [{ type: 'cluster', clusterId: TOPIC }],
   feature: [{ type: 'feature', name: 'some.version', level: 32_767 }],
@@ -169,16 +157,10 @@ const groupRecord = format<OffsetRecord | GroupMetadataRecord>({
   values: [
     { ...offset, entry },
     { ...offset, entry: { ...entry, topicId: NO_TOPIC_ID } },
-    {
-      ...offset,
-      entry: { ...entry, topicId: NO_TOPIC_ID, leaderEpoch: -1, expireTimestampMs: LARGE + 2 },
-    },
+    { ...offset, entry: { ...entry, topicId: NO_TOPIC_ID, leaderEpoch: -1, expireTimestampMs: LARGE + 2 } },
     { ...offset, entry: null },
     { type: 'group', group: 'g', metadata: group },
-    {
-      ...{ type: 'group', group: 'empty' },
-      metadata: { ...group, protocol: null, leader: null, members: [] },
-    },
+    { ...{ type: 'group', group: 'empty' }, metadata: { ...group, protocol: null, leader: null, members: [] } },
     { type: 'group', group: 'g', metadata: null },
   ],
   write: (record) => {
@@ -205,12 +187,7 @@ const producerSnapshot = format<readonly ProducerEntry[]>({
   values: [
     [],
     [
-      {
-        producerId: LARGE,
-        producerEpoch: 32_767,
-        lastSeenMs: LARGE,
-        batches: [produced, produced],
-      },
+      { producerId: LARGE, producerEpoch: 32_767, lastSeenMs: LARGE, batches: [produced, produced] },
       { producerId: 1, producerEpoch: 0, lastSeenMs: 0, batches: [] },
     ],
   ],

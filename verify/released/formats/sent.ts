@@ -5,16 +5,8 @@ import type { Position } from '../../../src/base/position.ts'
 import { DiskHealth } from '../../../src/cluster/disk-health.ts'
 import { decodeGroupMessage, encodeGroupMessage } from '../../../src/replication/group-codec.ts'
 import { readGroupId } from '../../../src/replication/group-id.ts'
-import {
-  decodeLagging,
-  encodeLagging,
-  type LaggingByGroup,
-} from '../../../src/replication/in-sync.ts'
-import {
-  decodeHeartbeat,
-  encodeHeartbeat,
-  type Heartbeat,
-} from '../../../src/cluster/liveness/heartbeat.ts'
+import { decodeLagging, encodeLagging, type LaggingByGroup } from '../../../src/replication/in-sync.ts'
+import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../../../src/cluster/liveness/heartbeat.ts'
 import { ManualTimers } from '../../../src/cluster/testing/manual-timers.ts'
 import { FrameReader, frameHeader } from '../../../src/cluster/transport/frames.ts'
 import { UnknownGroups } from '../../../src/replication/unknown-groups.ts'
@@ -98,9 +90,7 @@ const fitness = format<Fit>({
     node.onStatus(two, bytes)
     return { takesOver: node.mayPeerTakeOver(two), isTrusted: node.isPeerTrusted(two) }
   },
-  means: ({ isFull, isSuspect, isLeaving }) => ({
-    ...{ takesOver: !isFull && !isLeaving, isTrusted: !isSuspect },
-  }),
+  means: ({ isFull, isSuspect, isLeaving }) => ({ ...{ takesOver: !isFull && !isLeaving, isTrusted: !isSuspect } }),
 })
 
 function fitnessOf({ isFull, isSuspect }: Fit, say: (status: Uint8Array) => void): DiskHealth {
@@ -161,8 +151,7 @@ const groupMessages: {
 const groupMessage = format<Message>({
   name: 'message of a group',
   values: Object.values(groupMessages).flat(),
-  write: (message) =>
-    written((writer) => encodeGroupMessage(writer, GROUP, message, tailOf(message))),
+  write: (message) => written((writer) => encodeGroupMessage(writer, GROUP, message, tailOf(message))),
   read: (bytes) => withoutSource(decodeGroupMessage(new Reader(bytes))),
   means: (message) => {
     const bytes = Buffer.concat(tailOf(message))

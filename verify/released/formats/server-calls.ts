@@ -47,9 +47,7 @@ const lostGroups: Conversation = {
   methods: ['SUSPECTS'],
   ask: (calls) => {
     const voters = [one, two].map((nodeId) => ({ nodeId, directoryId: 'x' }))
-    const descriptor = encodeDescriptor({
-      voters: [...voters, { nodeId: three, directoryId: 'y' }],
-    })
+    const descriptor = encodeDescriptor({ voters: [...voters, { nodeId: three, directoryId: 'y' }] })
     const suspects = ['lost', 'whole elsewhere'].map((id) => ({ id: asLogId(id), descriptor }))
     const asking = new LostGroups({ nodeId: one, calls } as unknown as LostGroupsOptions)
     return asking.among(suspects as unknown as readonly StoredLog[])

@@ -17,11 +17,7 @@ import {
   type FrameHead,
   type SlotHead,
 } from '../../../src/storage/journal-frame.ts'
-import {
-  decodeRecord,
-  encodeRecord,
-  type JournalRecord,
-} from '../../../src/storage/journal-record.ts'
+import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal-record.ts'
 import { NodeState } from '../../../src/storage/node-state.ts'
 import type { JournalPlace, Piece } from '../../../src/storage/piece.ts'
 import { SegmentIndex } from '../../../src/storage/segment-index.ts'
@@ -60,9 +56,7 @@ const journalRecords: {
     { ...log, type: 'hard-state', hardState: { term: 9, votedFor: asNodeId(3), suspect: true } },
     { ...log, type: 'hard-state', hardState: { term: 0, votedFor: undefined, suspect: false } },
   ],
-  'epoch-start': [
-    { ...log, type: 'epoch-start', epoch: asLeaderEpoch(2 ** 31 - 1), start: asOffset(LARGE) },
-  ],
+  'epoch-start': [{ ...log, type: 'epoch-start', epoch: asLeaderEpoch(2 ** 31 - 1), start: asOffset(LARGE) }],
   append: [{ ...log, ...bytesOf, ...blob, type: 'append' }],
   copy: [{ ...log, ...bytesOf, ...blob, type: 'copy' }],
   extent: [
@@ -72,16 +66,10 @@ const journalRecords: {
     },
   ],
   truncate: [
-    {
-      ...{ ...log, type: 'truncate', epoch: asLeaderEpoch(-1) },
-      ...{ offset: asOffset(LARGE), keptBytes: LARGE + 1 },
-    },
+    { ...{ ...log, type: 'truncate', epoch: asLeaderEpoch(-1) }, ...{ offset: asOffset(LARGE), keptBytes: LARGE + 1 } },
   ],
   install: [
-    {
-      ...{ ...log, type: 'install', logStart: asOffset(LARGE) },
-      ...{ tombstonesRemovedBelow: asOffset(8), epochs },
-    },
+    { ...{ ...log, type: 'install', logStart: asOffset(LARGE) }, ...{ tombstonesRemovedBelow: asOffset(8), epochs } },
   ],
   replace: [
     {
@@ -174,13 +162,7 @@ function stateAfter(records: readonly JournalRecord[]): NodeState {
     }
     const place = { sequence: LARGE, position: 640, bytes: record.bytes, crc: record.crc }
     const { base, end, bytes, maxTimestampMs } = record
-    const flat = {
-      ...place,
-      blobBytes: bytes,
-      blobCrc: place.crc,
-      memory: new Uint8Array(0),
-      at: 0,
-    }
+    const flat = { ...place, blobBytes: bytes, blobCrc: place.crc, memory: new Uint8Array(0), at: 0 }
     // The released builds keep a piece's place in `blob`.
     const piece = { ...flat, base, end, maxTimestampMs, blob: { place } }
     state.apply(record, piece)
@@ -197,12 +179,7 @@ function viewOfPiece(piece: Piece & { readonly blob?: { readonly place: JournalP
 function viewOf({ cursor: at, state }: ReturnType<typeof decodeCheckpoint>): unknown {
   const logs = [...state.logs.values()].map((one) => {
     // The released build lets go of nothing.
-    return {
-      ...one,
-      released: undefined,
-      epochs: one.epochs.entries,
-      tail: one.tail.map(viewOfPiece),
-    }
+    return { ...one, released: undefined, epochs: one.epochs.entries, tail: one.tail.map(viewOfPiece) }
   })
   return { cursor: at, nextIncarnation: state.nextIncarnation, logs }
 }
@@ -228,8 +205,7 @@ const records: readonly NewRecord[] = [
 const batch = format<readonly NewRecord[]>({
   name: 'record batch',
   values: [records],
-  write: (given) =>
-    buildBatch(given, { producer: { producerId: LARGE, producerEpoch: 3, baseSequence: 4 } }),
+  write: (given) => buildBatch(given, { producer: { producerId: LARGE, producerEpoch: 3, baseSequence: 4 } }),
   read: (bytes) => [...recordsOf(bytes, 0)].map(({ offset: _, ...record }) => record),
 })
 
@@ -254,12 +230,7 @@ const indexes = format<number>({
     const index = new SegmentIndex(asOffset(1000), BATCH_BYTES)
     for (let i = 0; i < BATCHES; i++) {
       const [baseOffset, lastOffset] = [asOffset(1000 + 2 * i), asOffset(1001 + 2 * i)]
-      const summary = {
-        baseOffset,
-        lastOffset,
-        bytes: BATCH_BYTES,
-        maxTimestampMs: timestampMs + i,
-      }
+      const summary = { baseOffset, lastOffset, bytes: BATCH_BYTES, maxTimestampMs: timestampMs + i }
       index.add(summary, i * BATCH_BYTES)
     }
     index.seal()

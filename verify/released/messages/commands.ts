@@ -67,9 +67,7 @@ const memberChanges: { readonly [Kind in MemberChange['kind']]: MemberChange & {
 }
 
 const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[] } = {
-  updateFeatures: [
-    [[[{ feature: 'chronik.version', maxVersionLevel: 14, upgradeType: 1 }], validateOnly], DONE],
-  ],
+  updateFeatures: [[[[{ feature: 'chronik.version', maxVersionLevel: 14, upgradeType: 1 }], validateOnly], DONE]],
   changeMember: Object.values(memberChanges).map((change) => [[change], { ...DONE, nodeId }]),
   alterUsers: [
     [
@@ -118,20 +116,7 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
     ],
   ],
   reportConfigurations: [
-    [
-      [
-        [
-          {
-            epoch,
-            startOffset: offset,
-            voters: [{ nodeId, directoryId: 'd' }],
-            logId: log,
-            stepId: 12,
-          },
-        ],
-      ],
-      results,
-    ],
+    [[[{ epoch, startOffset: offset, voters: [{ nodeId, directoryId: 'd' }], logId: log, stepId: 12 }]], results],
   ],
   changeTiers: [
     [

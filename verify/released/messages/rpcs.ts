@@ -1,10 +1,7 @@
 // The RPCs between nodes. Most of them encode their bodies inline, so a sample plays both the caller and the callee.
 
 import assert from 'node:assert/strict'
-import {
-  SkippedOffsets,
-  type SkippedOffsetsOptions,
-} from '../../../src/admin/metrics/skipped-offsets.ts'
+import { SkippedOffsets, type SkippedOffsetsOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { Level, LEVEL_FEATURE } from '../../../src/base/format-level.ts'
@@ -51,12 +48,7 @@ const skippedOffsets: Sample = async () => {
     timers,
     calls,
     host: { leaderOf: () => leader },
-    controller: {
-      image: {
-        features: new Map([[LEVEL_FEATURE, Level.LINK]]),
-        topics: new Map([['t', { id: 'id' }]]),
-      },
-    },
+    controller: { image: { features: new Map([[LEVEL_FEATURE, Level.LINK]]), topics: new Map([['t', { id: 'id' }]]) } },
     partitions: { getById: () => undefined },
     positions: () => [position, { ...position, partition: 1, readCommitted: false }],
   } as unknown as SkippedOffsetsOptions)
@@ -67,17 +59,9 @@ const skippedOffsets: Sample = async () => {
     countUndelivered: () => Promise.resolve(5),
   }
   const getById = (_: string, index: number): unknown => (index === 0 ? partition : undefined)
-  void new SkippedOffsets({
-    timers,
-    calls,
-    partitions: { getById },
-  } as unknown as SkippedOffsetsOptions)
+  void new SkippedOffsets({ timers, calls, partitions: { getById } } as unknown as SkippedOffsetsOptions)
   await asking.refresh()
-  const counts = [
-    asking.of(position),
-    asking.withDeleted(position),
-    asking.of({ ...position, offset: 8 }),
-  ]
+  const counts = [asking.of(position), asking.withDeleted(position), asking.of({ ...position, offset: 8 })]
   assert.deepEqual(counts, [5, 7, 2])
   return sent
 }
@@ -132,9 +116,7 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
 ]
 
 /** The RPCs whose bytes are pinned beside their code: the test file, and the test's name. */
-export const PINNED_ELSEWHERE: Readonly<
-  Partial<Record<MethodName, readonly [file: string, test: string]>>
-> = {
+export const PINNED_ELSEWHERE: Readonly<Partial<Record<MethodName, readonly [file: string, test: string]>>> = {
   CONTROLLER: ['verify/released/messages.test.ts', 'every controller command has a fixture'],
   BUILD: ['src/cluster/peer-levels.test.ts', 'a build says its levels and its version'],
   STOPPING: ['src/cluster/stop-order.test.ts', 'what nodes tell each other keeps its bytes'],

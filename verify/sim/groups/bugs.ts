@@ -36,11 +36,7 @@ const OF_CONSUMERS: readonly Bug[] = [
     name: 'new-partitions-unassigned',
     what: 'a consumer group does not notice that its topic has grown',
     plant: () =>
-      replaceGetter(
-        Object.getPrototypeOf(ConsumerGroup.prototype) as ConsumerGroup,
-        'haveTopicsChanged',
-        () => false,
-      ),
+      replaceGetter(Object.getPrototypeOf(ConsumerGroup.prototype) as ConsumerGroup, 'haveTopicsChanged', () => false),
   },
 ]
 
@@ -72,9 +68,7 @@ const OF_QUEUES: readonly Bug[] = [
     plant: (chance) =>
       replace(DeliveryWindow.prototype, 'acknowledge', (_self, original, [member, all, now]) => {
         const changed = all.map((one) =>
-          one.type === AcknowledgeType.RELEASE && chance.chance(0.2)
-            ? { ...one, type: AcknowledgeType.ACCEPT }
-            : one,
+          one.type === AcknowledgeType.RELEASE && chance.chance(0.2) ? { ...one, type: AcknowledgeType.ACCEPT } : one,
         )
         return original(member, changed, now)
       }),
@@ -84,9 +78,7 @@ const OF_QUEUES: readonly Bug[] = [
     what: 'a record is archived although one in three of the dead letters is not written',
     plant: (chance) =>
       replace(DeadLetterTopics.prototype, 'append', (_self, original, args) =>
-        chance.below(3) > 0
-          ? original(...args)
-          : Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null }),
+        chance.below(3) > 0 ? original(...args) : Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null }),
       ),
   },
   {

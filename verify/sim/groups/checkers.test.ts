@@ -1,21 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  checkQueue,
-  type Delivery,
-  type Job,
-  type QueueSettings,
-  type Verdict,
-} from './deliveries.ts'
+import { checkQueue, type Delivery, type Job, type QueueSettings, type Verdict } from './deliveries.ts'
 import { checkFetchedOffset, checkTenures } from './ownership.ts'
 
 test('tenures conflict only while both are proven', () => {
-  const tenure = (fromMs: number, provenMs: number) => ({
-    member: 'm',
-    partition: 0,
-    fromMs,
-    provenMs,
-  })
+  const tenure = (fromMs: number, provenMs: number) => ({ member: 'm', partition: 0, fromMs, provenMs })
   assert.deepEqual(checkTenures([tenure(0, 10), tenure(11, 20), tenure(5, -1)]), [])
   assert.deepEqual(checkTenures([tenure(0, 10), { ...tenure(5, 20), partition: 1 }]), [])
   assert.equal(checkTenures([tenure(0, 30), tenure(1, 2), tenure(20, 40)]).length, 2)
@@ -27,8 +16,7 @@ test('a fetched offset may be any that no confirmed commit has replaced', () => 
     { partition: 0, offset: 2, sentMs: 10 },
     { partition: 0, offset: 3, sentMs: 20, confirmedMs: 25 },
   ]
-  const isLost = (offset: number) =>
-    checkFetchedOffset(commits, { partition: 0, offset, sentMs: 30 }).length > 0
+  const isLost = (offset: number) => checkFetchedOffset(commits, { partition: 0, offset, sentMs: 30 }).length > 0
   assert.deepEqual([-1, 1, 2, 3].map(isLost), [true, true, false, false])
 })
 
@@ -53,14 +41,7 @@ function findings(
   }
   const jobs = [{ token: 'job', key: 'k', partition: 0, offset: 0, fate }]
   const deadLetters = new Set(isDead ? ['job'] : [])
-  const history = {
-    settings,
-    jobs,
-    deliveries,
-    deadLetters,
-    lostFetches: [lost],
-    trimmedBelow: [0],
-  }
+  const history = { settings, jobs, deliveries, deadLetters, lostFetches: [lost], trimmedBelow: [0] }
   return checkQueue(history, true).map(({ name }) => name)
 }
 
@@ -77,12 +58,8 @@ test('a record ends accepted, dead-lettered, or archived for a reason', () => {
 })
 
 test('wrong deliveries are found', () => {
-  assert.deepEqual(findings([delivery(1, 0, 'accept'), delivery(1, 60, 'release')]), [
-    'redelivered',
-  ])
-  assert.deepEqual(findings([delivery(1, 0, 'release'), delivery(2, 10, 'accept')]), [
-    'delivered-early',
-  ])
+  assert.deepEqual(findings([delivery(1, 0, 'accept'), delivery(1, 60, 'release')]), ['redelivered'])
+  assert.deepEqual(findings([delivery(1, 0, 'release'), delivery(2, 10, 'accept')]), ['delivered-early'])
   assert.deepEqual(findings([delivery(3, 0, 'accept')]), ['too-many-deliveries'])
   assert.deepEqual(findings([delivery(1, 0, 'accept')], { fate: 'abort' }), ['aborted-read'])
 })

@@ -11,15 +11,7 @@ import {
   consumerProtocolSubscription,
 } from '../../../src/protocol/persisted/consumer-protocol.ts'
 import type { Client, Reply } from '../workload/client.ts'
-import {
-  EXPELLED,
-  GROUP,
-  type GroupLedger,
-  HEARTBEAT_MS,
-  Member,
-  SESSION_MS,
-  TOPIC,
-} from './member.ts'
+import { EXPELLED, GROUP, type GroupLedger, HEARTBEAT_MS, Member, SESSION_MS, TOPIC } from './member.ts'
 
 export interface ClassicOptions {
   readonly isCooperative: boolean
@@ -39,12 +31,7 @@ export class ClassicMember extends Member {
   /** How many partitions the topic had when the member last joined. */
   #partitions = 0
 
-  constructor(
-    client: Client,
-    ledger: GroupLedger,
-    instanceId: string | null,
-    options: ClassicOptions,
-  ) {
+  constructor(client: Client, ledger: GroupLedger, instanceId: string | null, options: ClassicOptions) {
     super(client, ledger, instanceId)
     this.#options = options
   }
@@ -83,8 +70,7 @@ export class ClassicMember extends Member {
     this.settledMs = -1
     this.#mustJoin = true
     this.#partitions = this.#options.partitions()
-    if (this.owned.size > 0 && client.misbehaves(0.3))
-      await client.sleep(client.chance.between(50, 300))
+    if (this.owned.size > 0 && client.misbehaves(0.3)) await client.sleep(client.chance.between(50, 300))
     await this.commit()
     if (!isCooperative) this.own([])
     const owned = [...this.owned.keys()]
@@ -93,22 +79,15 @@ export class ClassicMember extends Member {
       ownedPartitions: owned.length === 0 ? [] : [{ topic: TOPIC, partitions: owned }],
       generationId: this.memberId === '' ? -1 : this.epoch,
     })
-    const protocol = {
-      protocolType: 'consumer',
-      protocolName: isCooperative ? 'cooperative' : 'range',
-    }
+    const protocol = { protocolType: 'consumer', protocolName: isCooperative ? 'cooperative' : 'range' }
     const joined = await client.call(joinGroup, {
       ...{ ...REBALANCE_CALL, version: 9, moment: 'reconcile' },
       body: {
         ...{ ...this.#identity, sessionTimeoutMs: SESSION_MS, rebalanceTimeoutMs: SESSION_MS },
-        ...{
-          protocolType: protocol.protocolType,
-          protocols: [{ name: protocol.protocolName, metadata }],
-        },
+        ...{ protocolType: protocol.protocolType, protocols: [{ name: protocol.protocolName, metadata }] },
       },
     })
-    if (joined.outcome === 'MEMBER_ID_REQUIRED')
-      return void (this.memberId = joined.response!.memberId)
+    if (joined.outcome === 'MEMBER_ID_REQUIRED') return void (this.memberId = joined.response!.memberId)
     if (!(await this.#succeeded('JoinGroup', joined))) return
     const { memberId, generationId, leader, skipAssignment, members } = joined.response!
     this.memberId = memberId
@@ -120,8 +99,7 @@ export class ClassicMember extends Member {
     })
     if (!(await this.#succeeded('SyncGroup', synced))) return
     const { assignment } = synced.response!
-    const assigned =
-      assignment.length === 0 ? undefined : decodeVersioned(consumerProtocolAssignment, assignment)
+    const assigned = assignment.length === 0 ? undefined : decodeVersioned(consumerProtocolAssignment, assignment)
     this.own(assigned?.value.assignedPartitions[0]?.partitions ?? [])
     this.#mustJoin = owned.some((partition) => !this.owned.has(partition))
     await this.commit()
@@ -135,16 +113,10 @@ export class ClassicMember extends Member {
     })
     const ranges = assignRanges(claims, new Map([[TOPIC, this.#options.partitions()]]))
     return [...ranges].map(([memberId, topics]) => {
-      const others = claims
-        .filter((claim) => claim.memberId !== memberId)
-        .flatMap(({ owned }) => owned)
-      const partitions =
-        topics[0]?.partitions.filter((partition) => !others.includes(partition)) ?? []
+      const others = claims.filter((claim) => claim.memberId !== memberId).flatMap(({ owned }) => owned)
+      const partitions = topics[0]?.partitions.filter((partition) => !others.includes(partition)) ?? []
       const assignedPartitions = partitions.length === 0 ? [] : [{ topic: TOPIC, partitions }]
-      return {
-        memberId,
-        assignment: encodeVersioned(consumerProtocolAssignment, 3, { assignedPartitions }),
-      }
+      return { memberId, assignment: encodeVersioned(consumerProtocolAssignment, 3, { assignedPartitions }) }
     })
   }
 

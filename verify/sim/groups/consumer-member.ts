@@ -19,8 +19,7 @@ export class ConsumerMember extends Member {
     const { client } = this
     const sentMs = client.world.nowMs
     const owned = [...this.owned.keys()]
-    const topicPartitions =
-      owned.length === 0 ? [] : [{ topicId: this.#topicId, partitions: owned }]
+    const topicPartitions = owned.length === 0 ? [] : [{ topicId: this.#topicId, partitions: owned }]
     const isChange = this.#reported !== owned.join()
     const everything = {
       ...{ ...this.#subscription, serverAssignor: this.#serverAssignor || null },
@@ -75,9 +74,7 @@ export class ConsumerMember extends Member {
     return outcome === 'UNSUPPORTED_VERSION' && this.client.world.plan.builds !== undefined
   }
 
-  #aimAt(
-    assigned: { readonly topicId: string; readonly partitions: readonly number[] } | undefined,
-  ): void {
+  #aimAt(assigned: { readonly topicId: string; readonly partitions: readonly number[] } | undefined): void {
     const { client } = this
     this.#topicId = assigned?.topicId ?? this.#topicId
     this.#target = assigned?.partitions ?? []

@@ -64,19 +64,13 @@ export class ConsumerWorkload implements Workload {
   async finish(): Promise<void> {
     const world = this.#world
     const healedMs = world.nowMs
-    const converged = Promise.resolve(this.#grown).then(() =>
-      world.until(() => this.#isConverged(healedMs)),
-    )
+    const converged = Promise.resolve(this.#grown).then(() => world.until(() => this.#isConverged(healedMs)))
     const isConverged = await world.stage(converged, STAGE_MS_MAX, () => {
       const owners = [...this.#members.values()].map(
         ({ client, owned, settledMs }) =>
           `${client.name} [${[...owned.keys()].join()}]${settledMs < 0 ? ' unsettled' : ''}`,
       )
-      return {
-        name: 'not-converged',
-        where: GROUP,
-        text: `${this.#partitions} partitions: ${owners.join(', ')}`,
-      }
+      return { name: 'not-converged', where: GROUP, text: `${this.#partitions} partitions: ${owners.join(', ')}` }
     })
     for (const problem of checkTenures(this.#ledger.tenures)) world.report(problem)
     if (!isConverged) return
@@ -123,9 +117,7 @@ export class ConsumerWorkload implements Workload {
         if (!client.misbehaves(0.04)) continue
         client.note('pauses')
         // Either the member races with its expiry, or its partitions have a new owner when it wakes up.
-        await client.sleep(
-          SESSION_MS + client.chance.pick([client.chance.between(-120, 20), 600, 800]),
-        )
+        await client.sleep(SESSION_MS + client.chance.pick([client.chance.between(-120, 20), 600, 800]))
         await member.commit()
       }
       client.note('leaves')
@@ -143,9 +135,7 @@ export class ConsumerWorkload implements Workload {
         ...{ to: { group: GROUP }, version: 5, body: { statesFilter: [], typesFilter: [] } },
         errorOf: ({ errorCode }) => errorCode,
       })
-      const type = response?.groups
-        .find(({ groupId }) => groupId === GROUP)
-        ?.groupType.toLowerCase()
+      const type = response?.groups.find(({ groupId }) => groupId === GROUP)?.groupType.toLowerCase()
       if (type === undefined) client.forget({ group: GROUP })
       if (type === undefined || type === before) continue
       if (before !== undefined) this.#world.count(`migrations to ${type}`)

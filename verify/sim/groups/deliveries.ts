@@ -88,8 +88,7 @@ function* checkDeliveries(
       if (verdict !== 'release' && other.sentMs > confirmedMs) {
         yield ['redelivered', `${confirmed}; ${describe(other)}`]
       }
-      const isNext =
-        other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
+      const isNext = other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
       // Timers may round by a millisecond.
       if (verdict === 'release' && isNext && other.atMs < sentMs + backoffMs - 1) {
         yield ['delivered-early', `${confirmed}; ${describe(other)}`]
@@ -98,18 +97,11 @@ function* checkDeliveries(
   }
 }
 
-function* checkEnd(
-  history: QueueHistory,
-  job: Job,
-  deliveries: readonly Delivery[],
-): Iterable<Finding> {
+function* checkEnd(history: QueueHistory, job: Job, deliveries: readonly Delivery[]): Iterable<Finding> {
   const { settings, deadLetters, lostFetches, trimmedBelow, jobs } = history
   const sent = (verdict: Verdict): Acknowledgement[] =>
-    deliveries.flatMap(({ acknowledgement: one }) =>
-      one?.verdict === verdict && !one.isRefused ? [one] : [],
-    )
-  const attempts =
-    Math.max(0, ...deliveries.map(({ count }) => count)) + (lostFetches[job.partition] ?? 0)
+    deliveries.flatMap(({ acknowledgement: one }) => (one?.verdict === verdict && !one.isRefused ? [one] : []))
+  const attempts = Math.max(0, ...deliveries.map(({ count }) => count)) + (lostFetches[job.partition] ?? 0)
   const mayHaveFailed = sent('reject').length > 0 || attempts >= settings.deliveryLimit
   const isHidden = settings.isReadCommitted && job.fate === 'abort'
   const story = deliveries.map(describe).join('; ') || 'never delivered'
@@ -124,11 +116,7 @@ function* checkEnd(
   const isReplaced =
     settings.isCompacted &&
     jobs.some(
-      (one) =>
-        one !== job &&
-        one.partition === partition &&
-        one.key === key &&
-        (one.offset ?? Infinity) > offset,
+      (one) => one !== job && one.partition === partition && one.key === key && (one.offset ?? Infinity) > offset,
     )
   if (isTrimmed || isReplaced || (mayHaveFailed && !settings.hasDeadLetters)) return
   yield ['record-dropped', story]
@@ -136,7 +124,6 @@ function* checkEnd(
 
 function describe({ count, member, sentMs, acknowledgement }: Delivery): string {
   const state = acknowledgement?.confirmedMs === undefined ? 'unconfirmed' : 'confirmed'
-  const end =
-    acknowledgement === undefined ? 'no acknowledgement' : `${acknowledgement.verdict} ${state}`
+  const end = acknowledgement === undefined ? 'no acknowledgement' : `${acknowledgement.verdict} ${state}`
   return `delivery ${count} to ${member}, asked for at ${sentMs.toFixed(1)} ms, ${end}`
 }

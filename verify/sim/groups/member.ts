@@ -56,11 +56,7 @@ export abstract class Member {
     })
     commits.push(...sent.map(({ commit }) => commit))
     const partitions = sent.map(({ commit }) => {
-      return {
-        partitionIndex: commit.partition,
-        committedOffset: commit.offset,
-        committedMetadata: '',
-      }
+      return { partitionIndex: commit.partition, committedOffset: commit.offset, committedMetadata: '' }
     })
     const { outcome, isRetriable, response } = await this.client.call(offsetCommit, {
       ...{ to: { group: GROUP }, version: 9 },
@@ -86,8 +82,7 @@ export abstract class Member {
   protected own(partitions: readonly number[]): void {
     const { client, owned } = this
     const before = [...owned.keys()].join()
-    for (const partition of owned.keys())
-      if (!partitions.includes(partition)) owned.delete(partition)
+    for (const partition of owned.keys()) if (!partitions.includes(partition)) owned.delete(partition)
     for (const partition of partitions) {
       if (owned.has(partition)) continue
       const tenure = { member: client.name, partition, fromMs: client.world.nowMs, provenMs: -1 }

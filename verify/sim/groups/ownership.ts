@@ -22,9 +22,7 @@ export interface Commit {
 
 export function checkTenures(tenures: readonly Tenure[]): Problem[] {
   const problems: Problem[] = []
-  const proven = tenures
-    .filter(({ provenMs }) => provenMs >= 0)
-    .toSorted((a, b) => a.fromMs - b.fromMs)
+  const proven = tenures.filter(({ provenMs }) => provenMs >= 0).toSorted((a, b) => a.fromMs - b.fromMs)
   const longest = new Map<number, Tenure>()
   for (const tenure of proven) {
     const before = longest.get(tenure.partition)
@@ -42,16 +40,11 @@ function describe({ member, fromMs, provenMs }: Tenure): string {
 }
 
 /** An offset that was fetched at `sentMs` must not have been replaced by a commit that was confirmed before. */
-export function checkFetchedOffset(
-  commits: readonly Commit[],
-  { partition, offset, sentMs }: Commit,
-): Problem[] {
+export function checkFetchedOffset(commits: readonly Commit[], { partition, offset, sentMs }: Commit): Problem[] {
   const ofPartition = commits.filter((commit) => commit.partition === partition)
   const source = ofPartition.find((commit) => commit.offset === offset)
   const writtenByMs = source === undefined ? -1 : (source.confirmedMs ?? Infinity)
-  const newer = ofPartition.find(
-    (commit) => commit.sentMs > writtenByMs && (commit.confirmedMs ?? Infinity) < sentMs,
-  )
+  const newer = ofPartition.find((commit) => commit.sentMs > writtenByMs && (commit.confirmedMs ?? Infinity) < sentMs)
   if (newer === undefined) return []
   const text = `${offset} at ${sentMs.toFixed(1)} ms, after the commit of ${newer.offset} was confirmed`
   return [{ name: 'offset-lost', where: `partition ${partition}`, text }]

@@ -53,11 +53,7 @@ export class QueueWorkload implements Workload, QueueView {
     this.staleLeader = new StaleLeader(world, this.history)
     const policy = settings.isCompacted ? { 'cleanup.policy': 'compact' } : {}
     this.topics = [
-      {
-        name: QUEUE,
-        partitions: this.#partitions,
-        configs: isTiered ? tieredConfigs(chance) : policy,
-      },
+      { name: QUEUE, partitions: this.#partitions, configs: isTiered ? tieredConfigs(chance) : policy },
       ...(settings.hasDeadLetters ? [{ name: DEAD_LETTERS.topic, partitions: 1 }] : []),
     ]
   }
@@ -102,9 +98,7 @@ export class QueueWorkload implements Workload, QueueView {
 
   async finish(): Promise<void> {
     const world = this.#world
-    let isDrained =
-      (await world.stage(this.#background, STAGE_MS_MAX, stuck('the producers'))) &&
-      (await this.#drain())
+    let isDrained = (await world.stage(this.#background, STAGE_MS_MAX, stuck('the producers'))) && (await this.#drain())
     if (isDrained && world.plan.lastCut) {
       // What was confirmed must not come back. New records make the members fetch past it.
       for (const node of world.rig.nodes) node.powerCut(0)
@@ -118,17 +112,13 @@ export class QueueWorkload implements Workload, QueueView {
     const again = (): void => {
       if (this.#world.problems.length === 0) this.#fill(slot)
     }
-    void this.#world
-      .spawn(`share-${slot}`, (client) => new ShareMember(client, this).run(), again)
-      .then(again)
+    void this.#world.spawn(`share-${slot}`, (client) => new ShareMember(client, this).run(), again).then(again)
   }
 
   async #configure(client: Client): Promise<void> {
     const { isReadCommitted, deliveryLimit, backoffMs, hasDeadLetters } = this.history.settings
     if (hasDeadLetters) {
-      await setConfigs(client, 2, DEAD_LETTERS.topic, {
-        'errors.deadletterqueue.group.enable': 'true',
-      })
+      await setConfigs(client, 2, DEAD_LETTERS.topic, { 'errors.deadletterqueue.group.enable': 'true' })
     }
     await setConfigs(client, GROUP_RESOURCE, SHARE_GROUP, {
       'share.auto.offset.reset': 'earliest',
@@ -180,8 +170,7 @@ export class QueueWorkload implements Workload, QueueView {
       }
       const partition = chance.below(this.#partitions)
       const jobs = this.#makeJobs(client, partition, 'abort')
-      const commits =
-        (await producer.send({ topic: QUEUE, partition }, [jobs])) && chance.chance(0.5)
+      const commits = (await producer.send({ topic: QUEUE, partition }, [jobs])) && chance.chance(0.5)
       await client.sleep(chance.between(0, 150))
       if (commits) for (const job of jobs) job.fate = 'unknown'
       const result = await producer.end(commits)
@@ -217,14 +206,9 @@ export class QueueWorkload implements Workload, QueueView {
       if (!this.history.settings.hasDeadLetters) return
       const letters = new LogCopy(DEAD_LETTERS)
       await letters.catchUp(client)
-      for (const { token } of letters.batches.flatMap(({ entries }) => entries))
-        this.history.deadLetters.add(token)
+      for (const { token } of letters.batches.flatMap(({ entries }) => entries)) this.history.deadLetters.add(token)
     })
-    return this.#world.stage(drained, STAGE_MS_MAX, () => ({
-      name: 'record-stuck',
-      where: SHARE_GROUP,
-      text,
-    }))
+    return this.#world.stage(drained, STAGE_MS_MAX, () => ({ name: 'record-stuck', where: SHARE_GROUP, text }))
   }
 }
 
@@ -232,9 +216,7 @@ export class QueueWorkload implements Workload, QueueView {
 async function startOffsetOf(client: Client, partition: number): Promise<number> {
   const { response } = await client.call(describeShareGroupOffsets, {
     ...{ to: { group: SHARE_GROUP }, version: 1 },
-    body: {
-      groups: [{ groupId: SHARE_GROUP, topics: [{ topicName: QUEUE, partitions: [partition] }] }],
-    },
+    body: { groups: [{ groupId: SHARE_GROUP, topics: [{ topicName: QUEUE, partitions: [partition] }] }] },
     errorOf: ({ groups }) => groups[0]!.errorCode,
   })
   const found = response?.groups[0]?.topics[0]?.partitions[0]
@@ -248,11 +230,7 @@ async function setConfigs(
   resourceName: string,
   values: Readonly<Record<string, string>>,
 ): Promise<void> {
-  const configs = Object.entries(values).map(([name, value]) => ({
-    name,
-    value,
-    configOperation: 0,
-  }))
+  const configs = Object.entries(values).map(([name, value]) => ({ name, value, configOperation: 0 }))
   const { plan, rig } = client.world
   for (const { id } of rig.nodes) {
     for (;;) {

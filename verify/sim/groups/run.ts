@@ -25,13 +25,7 @@ const KINDS = {
     Workload: QueueWorkload,
     moments: ['acquire done', 'acknowledge', 'acknowledge', 'acknowledge done', 'acknowledge done'],
     counters: [
-      ...[
-        'deliveries',
-        'redeliveries',
-        'confirmed accepts',
-        'confirmed releases',
-        'confirmed rejects',
-      ],
+      ...['deliveries', 'redeliveries', 'confirmed accepts', 'confirmed releases', 'confirmed rejects'],
       ...['renewals', 'refused acknowledgements', 'dead letters', 'aborted transactions'],
       'fetches from a deposed leader',
     ],
@@ -68,9 +62,7 @@ export function runGroupSeed(options: SeedOptions): Promise<SeedResult> {
     counters: kinds.flatMap(({ counters }) => counters),
     plan(chance) {
       const plan = planWorkload(chance, options, needs)
-      return kinds.includes(KINDS.share)
-        ? withStaleLeader(plan, chance.split('stale leader'))
-        : plan
+      return kinds.includes(KINDS.share) ? withStaleLeader(plan, chance.split('stale leader')) : plan
     },
     create: (world) => together(kinds.map((kind) => new kind.Workload(world))),
   })

@@ -3,10 +3,7 @@
 import type { RequestLane } from '../../../src/client/cluster.ts'
 import { ErrorCode, errorName, isRetriable } from '../../../src/protocol/error-codes.ts'
 import type { ResponseOf } from '../../../src/protocol/message.ts'
-import {
-  AcknowledgeType,
-  shareAcknowledge,
-} from '../../../src/protocol/messages/share-acknowledge.ts'
+import { AcknowledgeType, shareAcknowledge } from '../../../src/protocol/messages/share-acknowledge.ts'
 import { shareFetch } from '../../../src/protocol/messages/share-fetch.ts'
 import { shareGroupHeartbeat } from '../../../src/protocol/messages/share-group-heartbeat.ts'
 import type { Client, Reply } from '../workload/client.ts'
@@ -44,11 +41,7 @@ interface Session {
 
 type FetchedPartition = ResponseOf<typeof shareFetch>['responses'][number]['partitions'][number]
 
-const TYPES = {
-  accept: AcknowledgeType.ACCEPT,
-  release: AcknowledgeType.RELEASE,
-  reject: AcknowledgeType.REJECT,
-}
+const TYPES = { accept: AcknowledgeType.ACCEPT, release: AcknowledgeType.RELEASE, reject: AcknowledgeType.REJECT }
 /** The first fetches from a stale leader may get records that nobody has finished. */
 const STALE_FETCHES = 6
 const errorOf = ({ errorCode }: { readonly errorCode: number }): number => errorCode
@@ -90,10 +83,7 @@ export class ShareMember {
         response,
       } = await client.call(shareGroupHeartbeat, {
         ...{ to: { group: SHARE_GROUP }, version: 1, errorOf, lane },
-        body: {
-          ...{ ...this.#identity, memberEpoch: isLast ? -1 : this.#epoch },
-          subscribedTopicNames,
-        },
+        body: { ...{ ...this.#identity, memberEpoch: isLast ? -1 : this.#epoch }, subscribedTopicNames },
       })
       if (isLast) return
       this.#hasFailed = outcome !== 'NONE'
@@ -174,9 +164,7 @@ export class ShareMember {
         ...{ ...this.#identity, shareSessionEpoch: session.epoch, maxWaitMs: chance.pick([0, 60]) },
         ...{ minBytes: 1, maxRecords: chance.pick([1, 4, 50]), batchSize: chance.pick([1, 50]) },
         shareAcquireMode: chance.below(2),
-        topics: [
-          { topicId, partitions: named.map((partition) => batchesOf(held, partition, typeOf)) },
-        ],
+        topics: [{ topicId, partitions: named.map((partition) => batchesOf(held, partition, typeOf)) }],
         forgottenTopicsData: forgotten.length === 0 ? [] : [{ topicId, partitions: forgotten }],
       },
     })
@@ -188,18 +176,11 @@ export class ShareMember {
       // The leader may have changed while the request was on its way.
       const memory = memories.get(data.partitionIndex)
       const isSame = memory === this.#view.memoryOf(topicId, data.partitionIndex)
-      this.#take(session, data, {
-        sentMs,
-        memory: isSame ? memory : `${memory} until ${world.nowMs}`,
-      })
+      this.#take(session, data, { sentMs, memory: isSame ? memory : `${memory} until ${world.nowMs}` })
     }
   }
 
-  #take(
-    session: Session,
-    data: FetchedPartition,
-    fetch: Pick<Delivery, 'sentMs' | 'memory'>,
-  ): void {
+  #take(session: Session, data: FetchedPartition, fetch: Pick<Delivery, 'sentMs' | 'memory'>): void {
     const { world, name: member } = this.#client
     const partition = data.partitionIndex
     const entries = parseBatches(data.records).flatMap((batch) => batch.entries)
@@ -210,9 +191,7 @@ export class ShareMember {
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         const token = entries.find((entry) => entry.offset === offset)?.token
         const delivery =
-          token === undefined
-            ? undefined
-            : { token, partition, offset, count, member, ...fetch, atMs: world.nowMs }
+          token === undefined ? undefined : { token, partition, offset, count, member, ...fetch, atMs: world.nowMs }
         if (delivery !== undefined) {
           this.#view.history.deliveries.push(delivery)
           world.count(count > 1 ? 'redeliveries' : 'deliveries')
@@ -225,21 +204,13 @@ export class ShareMember {
 
   async #acknowledge(session: Session, shareSessionEpoch: number): Promise<void> {
     const held = this.#decide(session)
-    const results = await this.#sendAcknowledge(session, held, {
-      shareSessionEpoch,
-      isRenewAck: false,
-    })
-    for (const { partitionIndex, errorCode } of results)
-      this.#settle(held, partitionIndex, errorCode)
+    const results = await this.#sendAcknowledge(session, held, { shareSessionEpoch, isRenewAck: false })
+    for (const { partitionIndex, errorCode } of results) this.#settle(held, partitionIndex, errorCode)
   }
 
   async #renew(session: Session): Promise<void> {
     const request = { shareSessionEpoch: session.epoch, isRenewAck: true }
-    for (const { partitionIndex, errorCode } of await this.#sendAcknowledge(
-      session,
-      session.held,
-      request,
-    )) {
+    for (const { partitionIndex, errorCode } of await this.#sendAcknowledge(session, session.held, request)) {
       if (errorCode === 0) this.#client.world.count('renewals')
       else if (errorCode !== ErrorCode.INVALID_RECORD_STATE) this.#expect(partitionIndex, errorCode)
     }
@@ -251,18 +222,14 @@ export class ShareMember {
     request: { readonly shareSessionEpoch: number; readonly isRenewAck: boolean },
   ): Promise<readonly { readonly partitionIndex: number; readonly errorCode: number }[]> {
     const type = request.isRenewAck ? () => AcknowledgeType.RENEW : typeOf
-    const partitions = [...new Set(held.map(({ partition }) => partition))].map((one) =>
-      batchesOf(held, one, type),
-    )
+    const partitions = [...new Set(held.map(({ partition }) => partition))].map((one) => batchesOf(held, one, type))
     const topics = partitions.length === 0 ? [] : [{ topicId: this.#topicId, partitions }]
     const reply = await this.#client.call(shareAcknowledge, {
       ...{ to: session.nodeId, version: 2, errorOf, moment: 'acknowledge' },
       lane: this.#lane,
       body: { ...this.#identity, ...request, topics },
     })
-    return this.#advance(session, reply)
-      ? reply.response!.responses.flatMap((one) => one.partitions)
-      : []
+    return this.#advance(session, reply) ? reply.response!.responses.flatMap((one) => one.partitions) : []
   }
 
   /** Takes what the session holds, each with the verdict that is about to be sent. */
@@ -270,10 +237,7 @@ export class ShareMember {
     const held = session.held.splice(0)
     for (const { delivery } of held) {
       if (delivery === undefined) continue
-      delivery.acknowledgement = {
-        verdict: this.#verdictOn(delivery),
-        sentMs: this.#client.world.nowMs,
-      }
+      delivery.acknowledgement = { verdict: this.#verdictOn(delivery), sentMs: this.#client.world.nowMs }
     }
     return held
   }
@@ -287,9 +251,7 @@ export class ShareMember {
     const { world } = this.#client
     const ofPartition = held.filter((one) => one.partition === partition)
     if (ofPartition.length === 0) return
-    const verdicts = ofPartition.map(
-      (one) => `${one.offset} ${one.delivery?.acknowledgement?.verdict ?? 'gap'}`,
-    )
+    const verdicts = ofPartition.map((one) => `${one.offset} ${one.delivery?.acknowledgement?.verdict ?? 'gap'}`)
     this.#client.note(`acknowledges ${partition}@[${verdicts.join(', ')}]: ${errorName(errorCode)}`)
     const isRefused = errorCode === ErrorCode.INVALID_RECORD_STATE
     if (!isRefused) this.#expect(partition, errorCode)
@@ -309,8 +271,7 @@ export class ShareMember {
       session.epoch += 1
       return true
     }
-    if (!mayPass && !this.#isUpgrading(outcome))
-      throw new Error(`share session: unexpected ${outcome}`)
+    if (!mayPass && !this.#isUpgrading(outcome)) throw new Error(`share session: unexpected ${outcome}`)
     this.#client.note(`loses its session with node ${session.nodeId}: ${outcome}`)
     this.#sessions.delete(session.nodeId)
     session.held = []
@@ -321,8 +282,7 @@ export class ShareMember {
 
   #expect(partition: number, errorCode: number): void {
     if (errorCode === 0) return
-    if (!isRetriable(errorCode))
-      throw new Error(`share partition: unexpected ${errorName(errorCode)}`)
+    if (!isRetriable(errorCode)) throw new Error(`share partition: unexpected ${errorName(errorCode)}`)
     this.#view.failed()
     this.#client.forget({ topic: QUEUE, partition })
   }
@@ -339,25 +299,15 @@ function typeOf({ delivery }: Held): number {
 
 /** Neighbouring offsets share a batch, in ascending order. */
 function batchesOf(held: readonly Held[], partitionIndex: number, type: (one: Held) => number) {
-  const acknowledgementBatches: {
-    firstOffset: number
-    lastOffset: number
-    acknowledgeTypes: number[]
-  }[] = []
-  const inOrder = held
-    .filter(({ partition }) => partition === partitionIndex)
-    .toSorted((a, b) => a.offset - b.offset)
+  const acknowledgementBatches: { firstOffset: number; lastOffset: number; acknowledgeTypes: number[] }[] = []
+  const inOrder = held.filter(({ partition }) => partition === partitionIndex).toSorted((a, b) => a.offset - b.offset)
   for (const one of inOrder) {
     const last = acknowledgementBatches.at(-1)
     if (last?.lastOffset === one.offset - 1) {
       last.lastOffset = one.offset
       last.acknowledgeTypes.push(type(one))
     } else {
-      acknowledgementBatches.push({
-        firstOffset: one.offset,
-        lastOffset: one.offset,
-        acknowledgeTypes: [type(one)],
-      })
+      acknowledgementBatches.push({ firstOffset: one.offset, lastOffset: one.offset, acknowledgeTypes: [type(one)] })
     }
   }
   return { partitionIndex, acknowledgementBatches }

@@ -22,10 +22,7 @@ export function withStaleLeader(plan: WorkloadPlan, chance: Prng): WorkloadPlan 
   const atMs = chance.between(150, 1_500)
   return {
     ...plan,
-    aimed: [
-      ...plan.aimed,
-      { index: FAULT_INDEX, name: 'depose-leader', atMs, moment: MOMENT, lagMs: 0 },
-    ],
+    aimed: [...plan.aimed, { index: FAULT_INDEX, name: 'depose-leader', atMs, moment: MOMENT, lagMs: 0 }],
     durationMs: plan.durationMs + PAUSE_MS_MAX / 2,
   }
 }
@@ -48,9 +45,7 @@ export class StaleLeader {
 
   /** A member holds these records of the node. Undefined unless the fault strikes; it then resolves when the member is to fetch. */
   strike(nodeId: number, held: readonly Delivery[]): Promise<void> | undefined {
-    const tokens = new Set(
-      held.map(({ token }) => token).filter((token) => !token.endsWith('poison')),
-    )
+    const tokens = new Set(held.map(({ token }) => token).filter((token) => !token.endsWith('poison')))
     const host = this.#world.rig.machines[nodeId - 1]!.host
     if (!this.#isArmed || !this.#world.isFaulty || tokens.size === 0) return undefined
     if (!host.alive || host.paused) return undefined
@@ -66,9 +61,7 @@ export class StaleLeader {
       .filter(({ id }) => id !== nodeId)
       .flatMap(({ host: { name } }) => [[host.name, name] as const, [name, host.name] as const])
     const isFinished = ({ token, acknowledgement }: Delivery): boolean =>
-      tokens.has(token) &&
-      acknowledgement?.confirmedMs !== undefined &&
-      acknowledgement.verdict !== 'release'
+      tokens.has(token) && acknowledgement?.confirmedMs !== undefined && acknowledgement.verdict !== 'release'
     const isOvertaken = (): boolean => this.#history.deliveries.some(isFinished)
     world.note(`fault: node ${nodeId} is cut off and paused`)
     for (const [from, to] of ways) network.block(from, to)

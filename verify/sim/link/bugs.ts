@@ -32,10 +32,7 @@ const BUGS: readonly Omit<Bug, 'mode'>[] = [
     name: 'link-offset-off-by-one',
     what: 'a copied group offset skips a record',
     linkNeeds: { ending: 'promote' },
-    plant: () =>
-      replace(OffsetCopier.prototype, 'clamp', (_self, clamp, [offset, copy]) =>
-        clamp(offset + 1, copy),
-      ),
+    plant: () => replace(OffsetCopier.prototype, 'clamp', (_self, clamp, [offset, copy]) => clamp(offset + 1, copy)),
   },
   {
     name: 'link-forgets-source-epoch',

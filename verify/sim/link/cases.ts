@@ -9,10 +9,7 @@ import { alterConfig, describeConfig } from '../../../src/client/admin-configs.t
 import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin-topics.ts'
 import { GroupConsumer } from '../../../src/client/group-consumer.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
-import {
-  findShareOffsets,
-  resetShareOffsets,
-} from '../../../src/client/share/admin-share-offsets.ts'
+import { findShareOffsets, resetShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
 import { findLeftBehind, lateText } from '../../../src/link/inspect/left-behind.ts'
 import { verifyLink } from '../../../src/link/inspect/verify.ts'
@@ -22,23 +19,13 @@ import { failover, promote } from '../../../src/link/promotion.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { LinkedLog } from '../../../src/partition/linked-log.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
-import {
-  commitLinkedOffsets,
-  LinkAction,
-  writeLinked,
-} from '../../../src/protocol/messages/link.ts'
+import { commitLinkedOffsets, LinkAction, writeLinked } from '../../../src/protocol/messages/link.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 import { PatternType, Permission } from '../../../src/security/access-rule.ts'
 import { AclOperation, AclResource } from '../../../src/security/rights.ts'
 import { BackedUp } from '../../../src/server/testing/backed-up.ts'
-import {
-  commitAt,
-  committedAt,
-  dumpLog,
-  LinkedClusters,
-  writeBatch,
-} from '../../../src/server/testing/linked.ts'
+import { commitAt, committedAt, dumpLog, LinkedClusters, writeBatch } from '../../../src/server/testing/linked.ts'
 import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 import { initialized, transact, valuesOf } from '../../../src/server/testing/transaction-script.ts'
@@ -49,22 +36,14 @@ const A = { topic: 'a', partition: 0 }
 const TOPIC_A = { type: 'topic', name: 'a' } as const
 const EAGER = {
   bounds: { storage: { directBytesMin: 1 } },
-  config: {
-    'log.segment.bytes': '4096',
-    'log.cleaner.backoff.ms': '500',
-    'log.retention.check.interval.ms': '500',
-  },
+  config: { 'log.segment.bytes': '4096', 'log.cleaner.backoff.ms': '500', 'log.retention.check.interval.ms': '500' },
 }
 
-async function started(
-  configs: Record<string, string> = {},
-  ...options: Parameters<typeof LinkedClusters.start>
-) {
+async function started(configs: Record<string, string> = {}, ...options: Parameters<typeof LinkedClusters.start>) {
   const pair = await LinkedClusters.start(...options)
   await pair.source.create('a', { configs })
   const write = async (batches: number): Promise<void> => {
-    for (let i = 0; i < batches; i++)
-      await pair.settle(writeBatch(pair.from, A, [`${i % 3}`.padEnd(430)]))
+    for (let i = 0; i < batches; i++) await pair.settle(writeBatch(pair.from, A, [`${i % 3}`.padEnd(430)]))
   }
   const { from, to, settle, source } = pair
   return { pair, from, to, settle, write, pass: (ms: number) => source.pass(ms) }
@@ -86,9 +65,7 @@ test('a copied transaction stays open, and retention waits, until the failover',
     { config: { ...EAGER.config, 'log.retention.ms': '1000' } },
   )
   await write(6)
-  await settle(
-    transact(await settle(initialized(from, 'w')), { topic: 'a', values: ['open'], end: 'open' }),
-  )
+  await settle(transact(await settle(initialized(from, 'w')), { topic: 'a', values: ['open'], end: 'open' }))
   await pair.linkFor(2_000)
   pair.source.kill(1)
   await pass(1_200_000)
@@ -182,19 +159,13 @@ test('a fenced generation writes nothing, and its link takes over when the other
   const old = { topicId, partition: 0, generation: 1 }
   const node = await settle(to.anyConnection())
   const records = buildBatch([{ key: null, value: null, timestampMs: 1 }])
-  const written = await settle(
-    node.request(writeLinked, () => ({ writes: [{ ...old, at: 0, logStart: 0, records }] })),
-  )
+  const written = await settle(node.request(writeLinked, () => ({ writes: [{ ...old, at: 0, logStart: 0, records }] })))
   const offsets = [{ ...old, offset: 0, metadata: null }]
   const committed = await settle(
     node.request(commitLinkedOffsets, () => ({ groupId: 'g', isShareGroup: false, offsets })),
   )
   const reported = await settle(alterLinks(to, [{ ...old, action: LinkAction.report, name: 'a' }]))
-  const codes = [
-    written.results[0]?.errorCode,
-    committed.results[0]?.errorCode,
-    reported.get('a')?.code,
-  ]
+  const codes = [written.results[0]?.errorCode, committed.results[0]?.errorCode, reported.get('a')?.code]
   assert.deepEqual(new Set(codes), new Set([ErrorCode.FENCED_STATE_EPOCH]))
   await write(1)
   await pass(16_000)
@@ -258,9 +229,7 @@ test('a linked topic is tiered', async () => {
   pair.link()
   await write(40)
   await pass(2_000)
-  await settle(
-    alterConfig(to, TOPIC_A, { 'remote.storage.enable': 'true', 'local.retention.ms': '1' }),
-  )
+  await settle(alterConfig(to, TOPIC_A, { 'remote.storage.enable': 'true', 'local.retention.ms': '1' }))
   await pass(120_000)
   const [local] = await settle(findOffsets(to, [{ ...A, at: 'local' }]))
   assert.ok(local!.offset > 0 && server.objects.size > 0)
@@ -362,10 +331,7 @@ for (const kind of ['a', 'an interrupted']) {
     assert.deepEqual(late, [{ ...A, kind: 'written', message: lateText(1, 2) }])
     await settle(writer.commit())
     await pass(500)
-    assert.deepEqual(await differencesOf(pair), [
-      'the transaction at offset 0 is aborted only here',
-      lateText(1, 3),
-    ])
+    assert.deepEqual(await differencesOf(pair), ['the transaction at offset 0 is aborted only here', lateText(1, 3)])
   })
 }
 
@@ -395,9 +361,7 @@ test('clients see leader epoch -1 in a copied offset', async () => {
   for (const topics of [null, [{ name: 'a', partitionIndexes: [0] }]]) {
     const group = { groupId: 'g', topics }
     const single = await settle(node.request(offsetFetch, () => group, { versionMax: 7 }))
-    const { groups } = await settle(
-      node.request(offsetFetch, () => ({ groups: [group] }), { versionMax: 9 }),
-    )
+    const { groups } = await settle(node.request(offsetFetch, () => ({ groups: [group] }), { versionMax: 9 }))
     for (const response of [single, groups[0]!]) {
       const { committedOffset, committedLeaderEpoch } = response.topics[0]!.partitions[0]!
       assert.deepEqual([committedOffset, committedLeaderEpoch], [1, -1])
@@ -440,8 +404,7 @@ test("the source's brokers share one rate limit, and idle time earns no burst", 
   const { run } = pair.link({ bytesPerSecondMax: 2_000 })
   await pass(10_000)
   const startMs = pair.source.simulation.nowMs
-  for (let i = 0; i < 60; i++)
-    await settle(writeBatch(from, { topic: 'b', partition: i % 3 }, ['v'.padEnd(430)]))
+  for (let i = 0; i < 60; i++) await settle(writeBatch(from, { topic: 'b', partition: i % 3 }, ['v'.padEnd(430)]))
   await pass(startMs + 10_000 - pair.source.simulation.nowMs)
   const { copiedBytes } = run.progress
   assert.ok(copiedBytes >= 18_000 && copiedBytes <= 22_500, `${copiedBytes} bytes`)

@@ -19,9 +19,7 @@ export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic
 
 export async function placesOf(client: Cluster): Promise<TopicPartition[]> {
   const topics = (await listTopics(client)).filter(({ internal }) => !internal)
-  return topics.flatMap(({ name: topic, partitions }) =>
-    partitions.map(({ partition }) => ({ topic, partition })),
-  )
+  return topics.flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
 }
 
 /** Each replica compacts at its own pace, so only the latest value of each key is comparable. */
@@ -44,10 +42,7 @@ export async function findDifference(world: LinkWorld): Promise<string | undefin
       if (!isDeepStrictEqual(original, copy))
         return `${nameOf(place)}, ${isolation}: ${summary(copy)} instead of ${summary(original)}`
     }
-    const [original, copy] = [
-      await committedAt(from, GROUP, place),
-      await committedAt(to, GROUP, place),
-    ]
+    const [original, copy] = [await committedAt(from, GROUP, place), await committedAt(to, GROUP, place)]
     if (original !== copy) return `${nameOf(place)}: the group is at ${copy} instead of ${original}`
   }
   const { end, records } = await dumpLog(to, COMPACTED)
@@ -55,16 +50,12 @@ export async function findDifference(world: LinkWorld): Promise<string | undefin
   return undefined
 }
 
-const summary = ({ start, end, records }: LogDump): string =>
-  `${records.length} records from ${start} to ${end}`
+const summary = ({ start, end, records }: LogDump): string => `${records.length} records from ${start} to ${end}`
 
 export function isPrefix(copy: LogDump, original: LogDump): boolean {
   const shared = ({ offset }: DumpedRecord): boolean =>
     offset >= Math.max(copy.start, original.start) && offset < copy.end
-  return (
-    copy.end <= original.end &&
-    isDeepStrictEqual(copy.records.filter(shared), original.records.filter(shared))
-  )
+  return copy.end <= original.end && isDeepStrictEqual(copy.records.filter(shared), original.records.filter(shared))
 }
 
 /** After a failover, the log is a prefix of the source's followed by abort markers, and has not grown since it was sealed. */
@@ -88,9 +79,7 @@ export async function checkFailedOver(
     fail("the log is not a prefix of the source's")
   const original = await dumpLog(from, place, 'read_committed')
   const visible = new Set(original.records.map(({ offset }) => offset))
-  const leaked = stable.records
-    .filter(isData)
-    .find(({ offset }) => offset >= original.start && !visible.has(offset))
+  const leaked = stable.records.filter(isData).find(({ offset }) => offset >= original.start && !visible.has(offset))
   if (leaked !== undefined) fail(`offset ${leaked.offset} is committed, but the source aborted it`)
 }
 
@@ -103,9 +92,6 @@ export async function checkSharedProducerId(world: LinkWorld): Promise<void> {
     await dumpLog(world.to, PLAIN)
     await writeBatch(world.to, PLAIN, [value], { producer: SHARED_PRODUCER })
   }
-  const { length } = (await dumpLog(world.to, PLAIN)).records.filter(
-    (record) => record.value === value,
-  )
-  if (length !== 1)
-    world.report('record-lost', nameOf(PLAIN), `an acknowledged record is stored ${length} times`)
+  const { length } = (await dumpLog(world.to, PLAIN)).records.filter((record) => record.value === value)
+  if (length !== 1) world.report('record-lost', nameOf(PLAIN), `an acknowledged record is stored ${length} times`)
 }

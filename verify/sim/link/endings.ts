@@ -4,20 +4,10 @@ import { LinkPhase } from '../../../src/base/topic-link.ts'
 import { createTopic, deleteTopic } from '../../../src/client/admin-topics.ts'
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import { describeLinks } from '../../../src/link/link-state.ts'
-import {
-  type PromoteOptions,
-  type Promotion,
-  PromotionRefused,
-} from '../../../src/link/link-types.ts'
+import { type PromoteOptions, type Promotion, PromotionRefused } from '../../../src/link/link-types.ts'
 import { failover, promote } from '../../../src/link/promotion.ts'
 import { commitAt, dumpLog } from '../../../src/server/testing/linked.ts'
-import {
-  checkFailedOver,
-  checkSharedProducerId,
-  findDifference,
-  isPrefix,
-  nameOf,
-} from './checks.ts'
+import { checkFailedOver, checkSharedProducerId, findDifference, isPrefix, nameOf } from './checks.ts'
 import type { LinkPlan } from './plan.ts'
 import { GROUP, PLAIN, type Workload } from './workload.ts'
 import { isExpected, type LinkWorld } from './world.ts'
@@ -44,8 +34,7 @@ export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
   },
 
   async failover(world, workload) {
-    while (!(await describeLinks(world.to)).some(({ name }) => name === PLAIN.topic))
-      await world.sleep(500)
+    while (!(await describeLinks(world.to)).some(({ name }) => name === PLAIN.topic)) await world.sleep(500)
     const { promoted, alreadyPromoted, aborted } = await runUntilDone(world, failover, 10)
     world.coverage['transactions aborted by failover'] += aborted.length
     await world.sleep(1_500)
@@ -53,8 +42,7 @@ export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
     const names = new Set([...promoted, ...alreadyPromoted].map(({ name }) => name))
     for (const { name: topic, partitions } of await describeLinks(world.to)) {
       if (!names.has(topic)) continue
-      for (const state of partitions.values())
-        await checkFailedOver(world, { topic, partition: state.index }, state)
+      for (const state of partitions.values()) await checkFailedOver(world, { topic, partition: state.index }, state)
     }
     await checkSharedProducerId(world)
   },
@@ -91,23 +79,11 @@ async function untilEqual(world: LinkWorld): Promise<void> {
   world.report('copy-differs', 'while linked', difference!)
 }
 
-async function expectRefusal(
-  world: LinkWorld,
-  beforeRelease = () => Promise.resolve(),
-): Promise<void> {
+async function expectRefusal(world: LinkWorld, beforeRelease = () => Promise.resolve()): Promise<void> {
   const options = world.process(Infinity, () => undefined)
   try {
-    await promote({
-      ...options,
-      beforeRelease,
-      quietMs: 0,
-      includesTopic: (name) => name === PLAIN.topic,
-    })
-    world.report(
-      'copy-differs',
-      nameOf(PLAIN),
-      'it was promoted although the source has other records',
-    )
+    await promote({ ...options, beforeRelease, quietMs: 0, includesTopic: (name) => name === PLAIN.topic })
+    world.report('copy-differs', nameOf(PLAIN), 'it was promoted although the source has other records')
   } catch (error) {
     if (!isExpected(error)) throw error
     if (error instanceof PromotionRefused) world.coverage['promotions refused'] += 1
@@ -125,17 +101,14 @@ async function runUntilDone(
   for (let strikes = chance.between(0, 4); ; strikes--) {
     const killed = Promise.withResolvers<string>()
     const options = world.process(strikes > 0 ? chance.between(1, steps) : Infinity, () => {
-      if (chance.chance(0.4))
-        return world.crash(chance.pick([world.source, world.destination]), chance.below(2_000))
+      if (chance.chance(0.4)) return world.crash(chance.pick([world.source, world.destination]), chance.below(2_000))
       coverage['promotions killed'] += 1
       killed.resolve('killed')
     })
-    const outcome = await Promise.race([command(options), killed.promise]).catch(
-      (error: unknown) => {
-        if (!isExpected(error)) throw error
-        return error instanceof PromotionRefused ? JSON.stringify(error.obstacles) : String(error)
-      },
-    )
+    const outcome = await Promise.race([command(options), killed.promise]).catch((error: unknown) => {
+      if (!isExpected(error)) throw error
+      return error instanceof PromotionRefused ? JSON.stringify(error.obstacles) : String(error)
+    })
     options.host.kill()
     world.note(`${command.name}: ${typeof outcome === 'string' ? outcome : 'done'}`)
     await world.untilServing()
@@ -146,11 +119,7 @@ async function runUntilDone(
 }
 
 /** The source loses records that were copied, and gets others. The partition must stop, and keep exactly what it had. */
-async function replaceHistory(
-  world: LinkWorld,
-  workload: Workload,
-  lose: () => Promise<void>,
-): Promise<void> {
+async function replaceHistory(world: LinkWorld, workload: Workload, lose: () => Promise<void>): Promise<void> {
   const { from, to, chance } = world
   await workload.write(PLAIN, 2)
   const original = await dumpLog(from, PLAIN)
@@ -160,20 +129,13 @@ async function replaceHistory(
   await lose()
   // The new batches end where the old ones did, so offsets alone reveal nothing.
   const missing = original.end - (await dumpLog(from, PLAIN)).end
-  for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2])))
-    await workload.write(PLAIN, count)
+  for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2]))) await workload.write(PLAIN, count)
   if (chance.chance(0.5)) await expectRefusal(world)
   if (isLinkDown) world.restartLink(0)
   let stopped: string | null | undefined
-  for (
-    let seconds = 0;
-    seconds < SETTLE_SECONDS && stopped?.includes('Nothing was deleted') !== true;
-    seconds++
-  ) {
+  for (let seconds = 0; seconds < SETTLE_SECONDS && stopped?.includes('Nothing was deleted') !== true; seconds++) {
     await world.sleep(1_000)
-    stopped = (await describeLinks(to))
-      .find(({ name }) => name === PLAIN.topic)
-      ?.partitions.get(0)?.stopped
+    stopped = (await describeLinks(to)).find(({ name }) => name === PLAIN.topic)?.partitions.get(0)?.stopped
   }
   world.note(`stopped: ${stopped}`)
   if (typeof stopped === 'string') world.coverage['partitions stopped'] += 1

@@ -51,8 +51,7 @@ async function started(...options: Parameters<typeof LinkedClusters.start>) {
     to,
     settle,
     pass: (ms: number) => source.pass(ms),
-    endHere: async (place: typeof A) =>
-      (await settle(findOffsets(to, [{ ...place, at: 'end' }])))[0]!.offset,
+    endHere: async (place: typeof A) => (await settle(findOffsets(to, [{ ...place, at: 'end' }])))[0]!.offset,
     stopped: async (topic: string) => (await pair.stateOf(topic)).partitions.get(0)?.stopped,
     writeMegabytes: async (place: typeof A, count: number) => {
       for (let i = 0; i < count; i++) await settle(writeBatch(from, place, ['v'.padEnd(1_000_000)]))
@@ -87,8 +86,7 @@ for (const side of ['source', 'destination'] as const) {
     const { run } = pair.link(options)
     // The simulated network also delays each pipelined request, so a round of writes takes a minute.
     await pass(side === 'source' ? 45_000 : 150_000)
-    if (side === 'source')
-      assert.ok(run.progress.copiedBytes < 19_000_000, 'the first copy is still under way')
+    if (side === 'source') assert.ok(run.progress.copiedBytes < 19_000_000, 'the first copy is still under way')
     assert.deepEqual(await offsetsHere(), new Set([1]))
     options.host.kill()
     await commitAll(0)
@@ -111,9 +109,7 @@ for (const error of ['KAFKA_STORAGE_ERROR', 'INVALID_RECORD'] as const) {
     pair.link()
     await pass(3_000)
     const restore = replace(LinkedLog.prototype, 'write', (_self, write, args) =>
-      (args[0].records?.length ?? 0) > 1_000
-        ? Promise.resolve(linkedFailure(ErrorCode[error]))
-        : write(...args),
+      (args[0].records?.length ?? 0) > 1_000 ? Promise.resolve(linkedFailure(ErrorCode[error])) : write(...args),
     )
     t.after(restore)
     await writeMegabytes(A, 40)
@@ -146,10 +142,7 @@ test('records that wait for an unwritable partition are discarded beyond their l
   assert.match((await stopped('a'))!, /KAFKA_STORAGE_ERROR/)
   restore()
   await pass(20_000)
-  assert.deepEqual(
-    [await endHere(A), await stopped('a'), (await pair.stateOf('a')).generation],
-    [3, null, 2],
-  )
+  assert.deepEqual([await endHere(A), await stopped('a'), (await pair.stateOf('a')).generation], [3, null, 2])
 })
 
 test('a partition, a config and a group that are refused are named, and hold back no other', async () => {
@@ -162,19 +155,14 @@ test('a partition, a config and a group that are refused are named, and hold bac
   rewriteResponses(options.source, fetch, (response) => ({
     ...response,
     responses: response.responses.map((one) => {
-      const partitions = one.partitions.map((partition) => ({
-        ...partition,
-        errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
-      }))
+      const partitions = one.partitions.map((partition) => ({ ...partition, errorCode: ErrorCode.KAFKA_STORAGE_ERROR }))
       return isBroken && one.topicId === topicId ? { ...one, partitions } : one
     }),
   }))
   rewriteResponses(options.source, describeConfigs, (response) => ({
     ...response,
     results: response.results.map((one) =>
-      isBroken && one.resourceName === 'c'
-        ? { ...one, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }
-        : one,
+      isBroken && one.resourceName === 'c' ? { ...one, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR } : one,
     ),
   }))
   rewriteResponses(options.destination, commitLinkedOffsets, (response, request) =>
@@ -213,19 +201,13 @@ test('a topic that the user may not write fails the check, and holds back neithe
   await settle(writeBatch(from, B, ['second']))
   await pass(2_000)
   assert.deepEqual([await endHere(B), await pair.problems()], [2, ['error topic a']])
-  const check = new LinkCheck({
-    ...pair.process(),
-    sourceClusterId: run.progress.topics[0]!.sourceClusterId,
-  })
+  const check = new LinkCheck({ ...pair.process(), sourceClusterId: run.progress.topics[0]!.sourceClusterId })
   await settle(check.topics())
   assert.match(JSON.stringify(check.findings), /"problem","topic":"a".*Write ACL/)
 
   const error = await settle(failover(pair.process()).catch((thrown: unknown) => thrown))
   assert.ok(error instanceof PromotionUnfinished)
-  assert.deepEqual(
-    [error.result.promoted.map(({ name }) => name), [...error.result.unfinished.keys()]],
-    [['b'], ['a']],
-  )
+  assert.deepEqual([error.result.promoted.map(({ name }) => name), [...error.result.unfinished.keys()]], [['b'], ['a']])
   await settle(removeAccessRules(to, acls))
   assert.equal((await settle(failover(pair.process()))).promoted.length, 1)
 })
@@ -238,10 +220,7 @@ test('below the feature level of reports, a link copies and stores none', async 
   const destination = old.client(old.simulation.host('operator').boot())
   const { run } = pair.link({ destination })
   await pass(5_000)
-  assert.deepEqual(
-    [run.progress.copiedRecords, (await settle(readLinkStates(destination))).reports],
-    [2, []],
-  )
+  assert.deepEqual([run.progress.copiedRecords, (await settle(readLinkStates(destination))).reports], [2, []])
 })
 
 test('verify names a partition whose leader is unreachable, and compares the others', async () => {

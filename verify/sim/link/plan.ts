@@ -36,11 +36,7 @@ export interface LinkPlan extends Required<LinkConditions> {
   readonly faults: readonly LinkFault[]
 }
 
-export function planLink(
-  chance: Prng,
-  nodes: number | undefined,
-  given: LinkConditions = {},
-): LinkPlan {
+export function planLink(chance: Prng, nodes: number | undefined, given: LinkConditions = {}): LinkPlan {
   const { ending = chance.pick(ENDINGS), hasTopicIds = chance.chance(0.6) } = given
   return {
     ending,

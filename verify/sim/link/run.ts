@@ -11,13 +11,7 @@ import { LinkWorld } from './world.ts'
 
 const SEED_MS_MAX = 240_000
 
-export async function runLinkSeed({
-  seed,
-  log,
-  bug,
-  nodes,
-  without,
-}: SeedOptions): Promise<SeedResult> {
+export async function runLinkSeed({ seed, log, bug, nodes, without }: SeedOptions): Promise<SeedResult> {
   const simulation = new Simulation(seed, log === undefined ? {} : { log })
   const plan = planLink(simulation.chance.split('plan'), nodes, bug?.linkNeeds)
   const world = new LinkWorld(simulation, plan)

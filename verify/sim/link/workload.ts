@@ -41,9 +41,7 @@ export class Workload {
       const place = chance.pick(this.#places)
       await commitAt(from, GROUP, place, await this.#nearEnd(place))
     })
-    this.#repeat(3_000, async () =>
-      deleteRecordsBefore(from, [{ ...TRIMMED, offset: await this.#nearEnd(TRIMMED) }]),
-    )
+    this.#repeat(3_000, async () => deleteRecordsBefore(from, [{ ...TRIMMED, offset: await this.#nearEnd(TRIMMED) }]))
     this.#repeat(9_000, async () => {
       const partition = this.#places.filter(({ topic }) => topic === 'added').length
       if (partition === 0) await createTopic(from, { name: 'added', partitions: 1 })
@@ -62,9 +60,7 @@ export class Workload {
 
   async write(place: TopicPartition, count = this.#world.chance.between(1, 4)): Promise<void> {
     const { from, chance } = this.#world
-    const values = Array.from({ length: count }, () =>
-      `${chance.below(6)}/${this.#serial++}`.padEnd(600 / count),
-    )
+    const values = Array.from({ length: count }, () => `${chance.below(6)}/${this.#serial++}`.padEnd(600 / count))
     await writeBatch(from, place, values, { codec: chance.pick(['none', 'none', 'lz4'] as const) })
     this.#world.acknowledged += count
   }
@@ -96,11 +92,7 @@ export class Workload {
         if (waitMs > 0) continue
         waitMs = world.chance.below(pauseMsMax)
         await operation().catch((error: unknown) => {
-          if (
-            !isExpected(error) &&
-            !(error instanceof ProduceError || error instanceof TransactionError)
-          )
-            throw error
+          if (!isExpected(error) && !(error instanceof ProduceError || error instanceof TransactionError)) throw error
         })
       }
     }

@@ -41,12 +41,7 @@ export class LinkWorld {
   readonly problems: Problem[] = []
   readonly story: string[] = []
   readonly coverage = {
-    ...{
-      'links killed': 0,
-      'promotions killed': 0,
-      'promotions refused': 0,
-      'promotions resumed': 0,
-    },
+    ...{ 'links killed': 0, 'promotions killed': 0, 'promotions refused': 0, 'promotions resumed': 0 },
     ...{
       'transactions aborted by failover': 0,
       'offsets missed': 0,
@@ -108,9 +103,7 @@ export class LinkWorld {
         for (const text of host.fatals.splice(0)) this.report('node-failed', host.name, text)
         if (host.alive || nowMs < (this.#restartAtMs.get(host) ?? 0)) continue
         this.starts += 1
-        cluster
-          .begin(id)
-          .catch((error: unknown) => this.report('node-failed', host.name, textOf(error)))
+        cluster.begin(id).catch((error: unknown) => this.report('node-failed', host.name, textOf(error)))
       }
     }
     if (this.#links.length === 0 && nowMs >= this.#linkDueMs) this.#startLink()
@@ -118,8 +111,7 @@ export class LinkWorld {
   }
 
   async untilServing(): Promise<void> {
-    while ([this.source, this.destination].some(({ up, ids }) => up.length < ids.length))
-      await this.sleep(SUPERVISE_MS)
+    while ([this.source, this.destination].some(({ up, ids }) => up.length < ids.length)) await this.sleep(SUPERVISE_MS)
   }
 
   crash(cluster: SimCluster, downMs: number): void {
@@ -151,10 +143,7 @@ export class LinkWorld {
   process(step: number, strike: () => void): PromoteOptions & { readonly host: SimHost } {
     const host = this.simulation.host(`link-${++this.processes}`)
     const env = host.boot()
-    const [source, destination] = [
-      this.source.client(env, CLIENT),
-      this.destination.client(env, CLIENT),
-    ]
+    const [source, destination] = [this.source.client(env, CLIENT), this.destination.client(env, CLIENT)]
     if (!this.plan.hasTopicIds) hideTopicIds(source)
     const connectionTo = destination.connectionTo.bind(destination)
     let requests = 0

@@ -41,9 +41,7 @@ function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): (
     ended = self
     return original(test)
   })
-  const begun = replace(Roles.prototype, 'votersOfNewEpoch', (_self, original) =>
-    choose(ended!, original()),
-  )
+  const begun = replace(Roles.prototype, 'votersOfNewEpoch', (_self, original) => choose(ended!, original()))
   return together(begun, counted)
 }
 
@@ -54,8 +52,7 @@ const OF_VOTERS: readonly MembershipBug[] = [
     foundAs: 'wrong-voters',
     plant: () =>
       replaceGetter(Replica.prototype, 'voters', ({ self, hardState, log, commit }, original) =>
-        hardState.votedFor !== self &&
-        log.epochs.entries.some(({ epoch }) => epoch === commit.epoch)
+        hardState.votedFor !== self && log.epochs.entries.some(({ epoch }) => epoch === commit.epoch)
           ? log.votersIn(commit.epoch)
           : original(),
       ),
@@ -151,9 +148,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     plant: () =>
       together(
         replace(LocalStore.prototype, 'drop', (_self, original, [id]) => original(id)),
-        replace(RaftLogHost.prototype, 'open', (_self, original, [{ recordedEpoch: _, ...spec }]) =>
-          original(spec),
-        ),
+        replace(RaftLogHost.prototype, 'open', (_self, original, [{ recordedEpoch: _, ...spec }]) => original(spec)),
       ),
   },
   {
@@ -186,9 +181,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
       replace(RaftLogHost.prototype, 'open', (self, original, [spec]) => {
         const { nodeId, directoryId } = self
         const isNew = !spec.voters.some((voter) => voter.nodeId === nodeId)
-        return original(
-          isNew ? { ...spec, voters: spec.voters.with(-1, { nodeId, directoryId }) } : spec,
-        )
+        return original(isNew ? { ...spec, voters: spec.voters.with(-1, { nodeId, directoryId }) } : spec)
       }),
   },
   {
@@ -207,8 +200,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     name: 'compaction-ignores-learners',
     what: 'compaction removes tombstones below the high watermark while a learner is copying',
     foundAs: 'tombstones-not-kept',
-    plant: () =>
-      replaceGetter(RaftLog.prototype, 'tombstonesKeptFrom', ({ highWatermark }) => highWatermark),
+    plant: () => replaceGetter(RaftLog.prototype, 'tombstonesKeptFrom', ({ highWatermark }) => highWatermark),
   },
   {
     name: 'learner-skips-unuploaded',
@@ -217,14 +209,8 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     needs: { tiers: true },
     plant: () =>
       together(
-        replace(
-          RaftLog.prototype,
-          'remoteEnd',
-          (self, original) => original() && self.highWatermark,
-        ),
-        replace(RemoteStarts.prototype, 'ask', (_self, _original, [, , { to }]) =>
-          Promise.resolve(to),
-        ),
+        replace(RaftLog.prototype, 'remoteEnd', (self, original) => original() && self.highWatermark),
+        replace(RemoteStarts.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
       ),
   },
 ]
@@ -284,10 +270,6 @@ const OF_NODES: readonly MembershipBug[] = [
   },
 ]
 
-export const MEMBERSHIP_BUGS: readonly MembershipBug[] = [
-  ...OF_VOTERS,
-  ...OF_REPLICAS,
-  ...OF_NODES,
-].map((bug) => {
+export const MEMBERSHIP_BUGS: readonly MembershipBug[] = [...OF_VOTERS, ...OF_REPLICAS, ...OF_NODES].map((bug) => {
   return { scenario: 'reassign', ...bug, mode: 'membership' }
 })

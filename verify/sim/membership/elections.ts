@@ -26,16 +26,12 @@ test(`elections among ${NODES} nodes finish within ${ELECTION_MS_MAX} ms`, async
   await cluster.pass(2_000)
   const viewOf = (id: number): (number | null)[] => {
     const { admin } = cluster.node(id)
-    return [
-      admin.view().controller.leader,
-      ...admin.partitionsOf(TOPIC).map(({ leader }) => leader),
-    ]
+    return [admin.view().controller.leader, ...admin.partitionsOf(TOPIC).map(({ leader }) => leader)]
   }
   for (const { how, whose } of FAILURES) {
     const victim = viewOf(cluster.up[0]!)[whose]!
     const others = cluster.up.filter((id) => id !== victim)
-    const isLed = (id: number): boolean =>
-      viewOf(id).every((leader) => leader !== null && leader !== victim)
+    const isLed = (id: number): boolean => viewOf(id).every((leader) => leader !== null && leader !== victim)
     if (how === 'killed') cluster.kill(victim)
     else cluster.host(victim).pause()
     let tookMs = 0

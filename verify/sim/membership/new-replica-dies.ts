@@ -50,11 +50,7 @@ export async function killNewReplica(operator: Operator, watch: QuorumWatch): Pr
   node.service = 'in'
 }
 
-async function keepWriting(
-  client: Client,
-  progress: { writtenMs: number },
-  isOver: () => boolean,
-): Promise<void> {
+async function keepWriting(client: Client, progress: { writtenMs: number }, isOver: () => boolean): Promise<void> {
   while (!isOver()) {
     const records = builderOf(client, [{ key: '', token: 'probe' }]).build()
     const { outcome } = await client.call(produce, {

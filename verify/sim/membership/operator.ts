@@ -6,12 +6,7 @@ import type { CommandResult } from '../../../src/controller/commands.ts'
 import { isLeaving } from '../../../src/controller/members/member-image.ts'
 import { levelOf, type MetadataImage } from '../../../src/controller/metadata-image.ts'
 import type { MetadataView } from '../../../src/controller/metadata-view.ts'
-import {
-  membershipOf,
-  movingPartitions,
-  nodeIdsOf,
-  targetOf,
-} from '../../../src/controller/reassignment/membership.ts'
+import { membershipOf, movingPartitions, nodeIdsOf, targetOf } from '../../../src/controller/reassignment/membership.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
 import { shuffled } from '../cluster-faults.ts'
@@ -96,8 +91,7 @@ export class Operator {
   async remove(node: SimNode): Promise<void> {
     const { world, chance } = this
     const nodeId = asNodeId(node.id)
-    const change = (kind: 'leave' | 'stay') => (controller: MetadataView) =>
-      controller.changeMember({ kind, nodeId })
+    const change = (kind: 'leave' | 'stay') => (controller: MetadataView) => controller.changeMember({ kind, nodeId })
     await this.insist(`remove node ${nodeId}`, change('leave'))
     if (world.isFaulty && chance.chance(0.2)) {
       await world.sleep(chance.between(0, 300))
@@ -204,9 +198,7 @@ export class Operator {
     if (up.length === 0) return false
     const node = this.chance.pick(up)
     const result = await Promise.race([run(node.metadata!), world.sleep(RESPONSE_MS_MAX)])
-    const outcome = result
-      ? `${errorName(result.errorCode)} ${result.errorMessage ?? ''}`
-      : 'no response'
+    const outcome = result ? `${errorName(result.errorCode)} ${result.errorMessage ?? ''}` : 'no response'
     world.note(`operator, at node ${node.id}: ${what}: ${outcome}`)
     return result?.errorCode === 0
   }

@@ -2,13 +2,7 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { SeedOptions } from '../summary.ts'
-import {
-  planRelease,
-  planWorkload,
-  servesWorkloads,
-  type WorkloadNeeds,
-  type WorkloadPlan,
-} from '../workload/plan.ts'
+import { planRelease, planWorkload, servesWorkloads, type WorkloadNeeds, type WorkloadPlan } from '../workload/plan.ts'
 
 /** The nodes that found the cluster, and the machines that may join it. */
 const MACHINES = {
@@ -57,23 +51,12 @@ const EAGER_CLEANER_CONFIGS = {
 const BALANCER_CONFIGS = { 'chronik.balance.enable': 'true', 'chronik.balance.interval.ms': '1000' }
 
 /** Consecutive seeds take the scenarios in turn. */
-export const scenarioOf = ({ seed, bug }: SeedOptions): Scenario =>
-  bug?.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
+export const scenarioOf = ({ seed, bug }: SeedOptions): Scenario => bug?.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
 
-export function planMembership(
-  chance: Prng,
-  options: SeedOptions,
-  needs: WorkloadNeeds,
-): WorkloadPlan {
+export function planMembership(chance: Prng, options: SeedOptions, needs: WorkloadNeeds): WorkloadPlan {
   const scenario = scenarioOf(options)
   const { nodes, spares } = MACHINES[scenario]
-  const moments = options.bug?.steps ?? [
-    ...MOVE_STEPS,
-    ...MOVE_STEPS,
-    'replica deleted',
-    'end',
-    'produce done',
-  ]
+  const moments = options.bug?.steps ?? [...MOVE_STEPS, ...MOVE_STEPS, 'replica deleted', 'end', 'produce done']
   // The faults are drawn for a cluster even if it begins as a single node.
   const drawn = { ...options, nodes: Math.max(3, nodes), builds: 'one' } as const
   const base = planWorkload(chance, drawn, { ...needs, moments })
@@ -95,9 +78,7 @@ export function planMembership(
   if (scenario === 'new-replica-dies') return { ...plan, faults: [], aimed: [] }
   if (scenario === 'balance') return withConfigs(plan, BALANCER_CONFIGS)
   if (scenario !== 'damage') return plan
-  const names = options.bug?.needs?.damages ?? [
-    chance.pick(['journal-damage', 'new-disk'] as const),
-  ]
+  const names = options.bug?.needs?.damages ?? [chance.pick(['journal-damage', 'new-disk'] as const)]
   const damages = names.map((name, i) => {
     return { name, index: DAMAGES_FROM + i, atMs: chance.between(50, plan.durationMs - 800) }
   })
@@ -107,10 +88,7 @@ export function planMembership(
 function withConfigs(plan: WorkloadPlan, configs: Readonly<Record<string, string>>): WorkloadPlan {
   const { released = {}, today = {} } = plan.configs ?? {}
   const all = { ...today, ...configs }
-  return {
-    ...plan,
-    configs: { released: servesWorkloads(plan.release) ? all : released, today: all },
-  }
+  return { ...plan, configs: { released: servesWorkloads(plan.release) ? all : released, today: all } }
 }
 
 /**

@@ -61,8 +61,7 @@ export class QuorumWatch implements ReplicaWatch {
     const leader = [...(facts?.replicas.values() ?? [])].find((one) => one.group === group)
     if (facts?.history.hasChanged !== true || leader === undefined) return
     const sets = facts.history.setsOf(epoch)
-    const has = (id: number): boolean =>
-      id === leader.node || (facts.replicas.get(id)?.logStart ?? 0) >= offset
+    const has = (id: number): boolean => id === leader.node || (facts.replicas.get(id)?.logStart ?? 0) >= offset
     this.#world.count('trims after a voter change')
     if (hasQuorum(sets, has)) return
     const text = `confirms the log start ${offset} without a quorum of ${textOfSets(sets)}`
@@ -75,14 +74,12 @@ export class QuorumWatch implements ReplicaWatch {
     if (!(raft.voters as Partial<VoterSet> | undefined)?.sets) return
     const facts = this.#factsOf(group)
     const replica = this.#replicaOf(facts, node, group)
-    if (raft.role === 'leader' && !facts.history.epochs.has(raft.term))
-      this.#elected(facts, replica)
+    if (raft.role === 'leader' && !facts.history.epochs.has(raft.term)) this.#elected(facts, replica)
     if (raft.voters !== replica.voters || raft.end.epoch !== replica.end.epoch) {
       this.#checkVoters(facts, replica)
     }
     if (isBefore(replica.end, raft.end) && raft.role !== 'leader') this.#received(facts, replica)
-    if (raft.role === 'leader' && isBefore(replica.commit, raft.commit))
-      this.#committed(facts, replica)
+    if (raft.role === 'leader' && isBefore(replica.commit, raft.commit)) this.#committed(facts, replica)
     if (this.#isRecorded(facts.history)) this.#checkFloor(facts, replica)
     replica.end = raft.end
     replica.commit = raft.commit
@@ -96,10 +93,7 @@ export class QuorumWatch implements ReplicaWatch {
     if (message.kind === 'ack') {
       const before = replica.acks.get(message.term)?.durable ?? NOTHING
       const isNews = !message.suspect && isBefore(before, message.durable)
-      replica.acks.set(message.term, {
-        durable: isNews ? message.durable : before,
-        round: message.round,
-      })
+      replica.acks.set(message.term, { durable: isNews ? message.durable : before, round: message.round })
       replica.logStart = Math.max(replica.logStart, message.logStart)
     } else if (message.kind === 'vote-grant') {
       replica.votes.set(message.term, to)
@@ -162,19 +156,14 @@ export class QuorumWatch implements ReplicaWatch {
     this.#reach(sets.length > 1 ? 'joint epoch begun' : 'final epoch begun', leader)
   }
 
-  #obstacleOf(
-    history: VoterHistory,
-    leader: ReplicaFacts,
-    sets: VoterHistory['initial'],
-  ): string | undefined {
+  #obstacleOf(history: VoterHistory, leader: ReplicaFacts, sets: VoterHistory['initial']): string | undefined {
     const { node, end: parent } = leader
     const before = history.setsOf(parent.epoch)
     const commit = this.#world.invariants.commitOf(history.id)
     if (!isMember(sets, node)) return 'it is no voter'
     if (isSame(before, sets)) return undefined
     if (before.length === 1) {
-      if (sets.length === 1 || !isSame(before, sets.slice(0, 1)))
-        return 'no joint epoch leads there'
+      if (sets.length === 1 || !isSame(before, sets.slice(0, 1))) return 'no joint epoch leads there'
       return isBefore(commit, parent) ? `${at(parent)} is not committed` : undefined
     }
     if (!isSame(before.slice(1), sets)) return 'only the incoming set may follow a joint epoch'
@@ -216,11 +205,7 @@ export class QuorumWatch implements ReplicaWatch {
     const durableOn = (id: number): Position =>
       id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? NOTHING)
     if (this.#isRecorded(history) && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
-      this.#fail(
-        'no-quorum',
-        leader,
-        `commits ${at(commit)} without a quorum of ${textOfSets(sets)}`,
-      )
+      this.#fail('no-quorum', leader, `commits ${at(commit)} without a quorum of ${textOfSets(sets)}`)
     }
     if (isSame(history.setsOf(leader.commit.epoch), sets) || !history.hasChanged) return
     if (sets.length === 1) this.#world.count('voter changes')
@@ -237,11 +222,7 @@ export class QuorumWatch implements ReplicaWatch {
     const { held } = replica
     if (isBefore(raft.end, held) && isBefore(raft.floor ?? NOTHING, held)) {
       const floor = raft.floor === undefined ? 'no floor' : `the floor ${at(raft.floor)}`
-      this.#fail(
-        'floor-lost',
-        replica,
-        `held ${at(held)}, and ends at ${at(raft.end)} with ${floor}`,
-      )
+      this.#fail('floor-lost', replica, `held ${at(held)}, and ends at ${at(raft.end)} with ${floor}`)
     }
     if (isBefore(raft.end, held) && !isBefore(replica.end, held)) {
       this.#world.count('log resets below a held commit')

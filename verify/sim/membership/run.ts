@@ -27,16 +27,8 @@ const COUNTERS = [
   ...['removed live nodes', 'removed dead nodes', 'removed founders', 'removed controllers'],
   ...['cancelled removals', 'reassignments', 'cancelled reassignments', 'retargeted reassignments'],
   ...['changed replication factors', 'voter changes', 'repeated joint epochs', 'deleted replicas'],
-  ...[
-    'healings after a voter change',
-    'trims after a voter change',
-    'log resets below a held commit',
-  ],
-  ...[
-    'balanced clusters',
-    'reassignments tried below the level',
-    'failed mounts of a sole founder',
-  ],
+  ...['healings after a voter change', 'trims after a voter change', 'log resets below a held commit'],
+  ...['balanced clusters', 'reassignments tried below the level', 'failed mounts of a sole founder'],
   ...MOVE_STEPS.map(killedAt),
 ]
 
@@ -49,12 +41,7 @@ export function runMembershipSeed(options: SeedOptions): Promise<SeedResult> {
     plan: (chance) => planMembership(chance, options, needs),
     instrument: (world) => {
       watch = new QuorumWatch(world)
-      return [
-        forbidOrphans(world),
-        watchLogStarts(watch),
-        watchKeptTombstones(world),
-        ...watchDeletions(world, watch),
-      ]
+      return [forbidOrphans(world), watchLogStarts(watch), watchKeptTombstones(world), ...watchDeletions(world, watch)]
     },
     create: (world) => new MembershipWorkload(world, scenarioOf(options), watch),
   })
@@ -99,15 +86,12 @@ class MembershipWorkload implements Workload {
 
   disturb(): void {
     const operator = this.#operator
-    this.#played = operator
-      .awaitLevel()
-      .then(() => SCENARIO_PLAYS[this.#scenario](operator, this.#watch))
+    this.#played = operator.awaitLevel().then(() => SCENARIO_PLAYS[this.#scenario](operator, this.#watch))
   }
 
   async finish(): Promise<void> {
     const world = this.#world
-    const late = (text: () => string) => () =>
-      ({ name: 'change-stuck', where: this.#scenario, text: text() }) as const
+    const late = (text: () => string) => () => ({ name: 'change-stuck', where: this.#scenario, text: text() }) as const
     const waitsFor = late(() => `the operator waits for ${this.#operator.waitsFor}`)
     // Clients cost most of a seed's CPU time, so they do not wait for a long scenario to end.
     const busy = Promise.race([this.#played, world.sleep(BUSY_MS_MAX[this.#scenario] ?? 0)])

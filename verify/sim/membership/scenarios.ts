@@ -9,19 +9,17 @@ import type { QuorumWatch } from './quorum-watch.ts'
 /** While damage or a permanent death may strike, fewer replicas could lose data or wait for ever. */
 const SAFE_FACTOR = 3
 
-export const SCENARIO_PLAYS: Readonly<
-  Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>
-> = {
-  reassign: (operator) => keepMoving(operator, 1, 150),
-  grow: (operator) => Promise.all([grow(operator), keepMoving(operator, 1)]),
-  replace: (operator) => Promise.all([replace(operator), keepMoving(operator, 1, 800, 3)]),
-  'remove-dead': (operator) =>
-    Promise.all([removeDead(operator), keepMoving(operator, SAFE_FACTOR, 800, 3)]),
-  away,
-  damage: (operator) => Promise.all([joinLater(operator), keepMoving(operator, SAFE_FACTOR, 200)]),
-  balance,
-  'new-replica-dies': killNewReplica,
-}
+export const SCENARIO_PLAYS: Readonly<Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>> =
+  {
+    reassign: (operator) => keepMoving(operator, 1, 150),
+    grow: (operator) => Promise.all([grow(operator), keepMoving(operator, 1)]),
+    replace: (operator) => Promise.all([replace(operator), keepMoving(operator, 1, 800, 3)]),
+    'remove-dead': (operator) => Promise.all([removeDead(operator), keepMoving(operator, SAFE_FACTOR, 800, 3)]),
+    away,
+    damage: (operator) => Promise.all([joinLater(operator), keepMoving(operator, SAFE_FACTOR, 200)]),
+    balance,
+    'new-replica-dies': killNewReplica,
+  }
 
 async function keepMoving(operator: Operator, factorMin: number, pauseMs = 400, factorMax = 4) {
   const { world, chance } = operator
@@ -45,10 +43,7 @@ async function grow(operator: Operator): Promise<void> {
   else first.kill()
   await operator.join()
   await operator.join()
-  await operator.until(
-    'three metadata voters',
-    () => operator.image.metadataGroup?.voters.length === 3,
-  )
+  await operator.until('three metadata voters', () => operator.image.metadataGroup?.voters.length === 3)
   world.count('single nodes grown to three')
 }
 

@@ -50,14 +50,9 @@ function recordedVoters(image: MetadataImage): Map<LogId, Sets> {
   return recorded
 }
 
-function unsettledGroup(
-  replicas: Replicas,
-  holders: Sets,
-  voters: Sets | undefined,
-): string | undefined {
+function unsettledGroup(replicas: Replicas, holders: Sets, voters: Sets | undefined): string | undefined {
   const open = sorted([replicas.map(({ node }) => node)])
-  if (!isSame(open, holders))
-    return `it is open on ${textOfSets(open)}, not on ${textOfSets(holders)}`
+  if (!isSame(open, holders)) return `it is open on ${textOfSets(open)}, not on ${textOfSets(holders)}`
   const leader = replicas.find(({ group }) => group.raft.established)?.group.raft
   if (leader === undefined) return 'it has no leader'
   const sets = sorted(leader.voters.sets)
@@ -80,10 +75,6 @@ export function checkMembers(world: WorkloadWorld): void {
   for (const { nodeId, raft } of image?.members.values() ?? []) {
     const machine = world.rig.machines.find(({ id }) => asNodeId(id) === nodeId)
     if (machine !== undefined && (raft?.startsWith(`${machine.host.name}:`) ?? true)) continue
-    world.report({
-      name: 'wrong-member',
-      where: `node ${nodeId}`,
-      text: `it was admitted at ${raft}`,
-    })
+    world.report({ name: 'wrong-member', where: `node ${nodeId}`, text: `it was admitted at ${raft}` })
   }
 }

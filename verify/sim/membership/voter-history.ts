@@ -17,8 +17,7 @@ export interface EpochFacts {
 export const textOfSets = (sets: Sets): string => sets.map((set) => set.join(',')).join(' -> ')
 export const sorted = (sets: Sets): Sets => sets.map((set) => set.toSorted((a, b) => a - b))
 export const isSame = (a: Sets, b: Sets): boolean => textOfSets(a) === textOfSets(b)
-export const isMember = (sets: Sets, node: number): boolean =>
-  sets.some((set) => set.includes(node))
+export const isMember = (sets: Sets, node: number): boolean => sets.some((set) => set.includes(node))
 export const hasQuorum = (sets: Sets, counts: (node: number) => boolean): boolean =>
   sets.every((set) => 2 * set.filter(counts).length > set.length)
 

@@ -7,14 +7,7 @@ import type { Cluster } from '../../../src/client/cluster.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { tieredConfigs } from '../bucket.ts'
 import { type Retention, TopicLedger } from './ledger.ts'
-import {
-  drawRetention,
-  FAULT_MS_MAX,
-  isFault,
-  type Step,
-  TIER_PACE,
-  type TopicPlan,
-} from './plan.ts'
+import { drawRetention, FAULT_MS_MAX, isFault, type Step, TIER_PACE, type TopicPlan } from './plan.ts'
 import type { Site, SiteTopic } from './site.ts'
 import { describeOutcome, type OperatorWorld } from './world.ts'
 
@@ -75,10 +68,7 @@ export async function setTiering(target: Target, chance: Prng): Promise<void> {
 
 /** A staging copy or a drill: nothing that is done to the clone may harm the original. */
 export async function runClone({ world, site, topic }: Target, chance: Prng): Promise<void> {
-  const clone = world.addSite({
-    ...site.options,
-    ...{ name: 'clone', hostPrefix: 'clone', mayRefuse: true },
-  })
+  const clone = world.addSite({ ...site.options, ...{ name: 'clone', hostPrefix: 'clone', mayRefuse: true } })
   const level = chance.pick(['files', 'blocks'] as const)
   clone.copyDisksOf(site, level)
   const hadLease = leaseMarkers(world, site).length > 0
@@ -128,10 +118,7 @@ function leaseMarkers(world: OperatorWorld, { clusterId }: Site): string[] {
 const EXPIRED = { 'retention.ms': '1', 'local.retention.ms': '-2' }
 const UNTIERED = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
 
-function alter(
-  { world, site, topic: { name } }: Target,
-  configs: Readonly<Record<string, string>>,
-): Promise<boolean> {
+function alter({ world, site, topic: { name } }: Target, configs: Readonly<Record<string, string>>): Promise<boolean> {
   return administer(world, site, `alter ${name} ${JSON.stringify(configs)}`, (client) =>
     alterConfig(client, { type: 'topic', name }, configs),
   )

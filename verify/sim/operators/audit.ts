@@ -23,9 +23,7 @@ export async function auditContinuously(world: OperatorWorld): Promise<void> {
   const chance = world.simulation.chance.split('audit')
   while (world.phase !== 'over') {
     await world.sleep(chance.between(1_000, 3_000))
-    const topics = world.liveSites.flatMap((site) =>
-      site.openTopics.map((topic) => ({ site, topic })),
-    )
+    const topics = world.liveSites.flatMap((site) => site.openTopics.map((topic) => ({ site, topic })))
     if (topics.length === 0) continue
     const { site, topic } = chance.pick(topics)
     await audit(world, site, topic, chance.below(topic.partitions))
@@ -84,11 +82,7 @@ function audit(
 }
 
 /** The values from the log start offset to the high watermark, by offset. Throws KafkaError, RequestError. */
-async function readPartition(
-  client: Cluster,
-  topic: string,
-  partition: number,
-): Promise<Map<number, string>> {
+async function readPartition(client: Cluster, topic: string, partition: number): Promise<Map<number, string>> {
   const [last] = await findOffsets(client, [{ topic, partition, at: 'end' }])
   const [first] = await findOffsets(client, [{ topic, partition, at: 'beginning' }])
   const { topicId } = client.topic(topic)!

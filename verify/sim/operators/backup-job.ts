@@ -135,8 +135,7 @@ export class BackupJob {
     this.#copiesMax = Math.max(this.#copiesMax, copies)
     const wanted = Math.min(this.#copiesMax, this.#world.plan.keep ?? Infinity)
     if (copies < wanted) return `${copies} complete copies are left, and ${wanted} were to be kept`
-    if (backup.clusterId !== this.#clusterId)
-      return 'a restore would take the copy of another cluster'
+    if (backup.clusterId !== this.#clusterId) return 'a restore would take the copy of another cluster'
     const [{ topics }, values] = [await backup.metadata(), await valuesIn(store, backup)]
     const times = { upToMs: Math.max(this.#reportedMs, backup.upToMs), atMs: backup.atMs }
     for (const { name, partitions, ledger } of this.#primary.topics.values()) {

@@ -73,9 +73,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
         replace(GuardedStore.prototype, 'put', (_self, original, args) =>
           original(...args).catch(ignoring(/acknowledged the upload/)),
         ),
-        replace(TierReader.prototype, 'verifiedUpTo', (_self, _original, [, to]) =>
-          Promise.resolve(to),
-        ),
+        replace(TierReader.prototype, 'verifiedUpTo', (_self, _original, [, to]) => Promise.resolve(to)),
       ),
   },
   {
@@ -86,9 +84,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
     plant: () =>
       all(
         replace(BucketFence.prototype, 'admit', () => Promise.resolve()),
-        replace(DeletionGuard.prototype, 'approve', (_self, _original, [names]) =>
-          Promise.resolve(names),
-        ),
+        replace(DeletionGuard.prototype, 'approve', (_self, _original, [names]) => Promise.resolve(names)),
       ),
   },
 ]

@@ -38,11 +38,7 @@ export class TopicLedger {
   readonly #periods: RetentionPeriod[] = []
 
   constructor(partitions: number) {
-    this.#partitions = Array.from({ length: partitions }, () => ({
-      acknowledged: [],
-      sent: [],
-      trims: [],
-    }))
+    this.#partitions = Array.from({ length: partitions }, () => ({ acknowledged: [], sent: [], trims: [] }))
   }
 
   acknowledgedIn(partition: number): readonly Acknowledged[] {
@@ -77,10 +73,7 @@ export class TopicLedger {
    * This topic was restored from a backup of `source` that has everything acknowledged before `upToMs` and nothing newer than `atMs`. Any
    * retention that the source had between those times may be the one that was restored.
    */
-  inherit(
-    source: TopicLedger,
-    { upToMs, atMs }: { readonly upToMs: number; readonly atMs: number },
-  ): void {
+  inherit(source: TopicLedger, { upToMs, atMs }: { readonly upToMs: number; readonly atMs: number }): void {
     for (const [i, own] of this.#partitions.entries()) {
       const { acknowledged, sent, trims } = source.#partitions[i]!
       own.acknowledged.unshift(...acknowledged.filter((one) => one.atMs < upToMs))
@@ -88,10 +81,7 @@ export class TopicLedger {
       own.trims.push(...trims.filter((one) => one.atMs <= atMs))
     }
     for (const period of source.#periods.filter(({ fromMs }) => fromMs <= atMs)) {
-      this.#periods.push({
-        ...period,
-        untilMs: period.untilMs < upToMs ? period.untilMs : Infinity,
-      })
+      this.#periods.push({ ...period, untilMs: period.untilMs < upToMs ? period.untilMs : Infinity })
     }
   }
 

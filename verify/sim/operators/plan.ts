@@ -47,13 +47,7 @@ const BUCKET_FAULTS = [
 ] as const
 
 /** Responses that look like a success and are none (`src/objects/testing/odd-answers.ts`). */
-const ODD_ANSWERS = [
-  'failedCompletion',
-  'droppedWrite',
-  'shortBody',
-  'ignoredRange',
-  'bare404',
-] as const
+const ODD_ANSWERS = ['failedCompletion', 'droppedWrite', 'shortBody', 'ignoredRange', 'bare404'] as const
 
 export const STEP_NAMES = [...ACTIONS, ...PROCESS_FAULTS, ...BUCKET_FAULTS, ...ODD_ANSWERS] as const
 export type StepName = (typeof STEP_NAMES)[number]
@@ -126,11 +120,7 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {})
     keep: chance.chance(0.25) ? undefined : chance.pick([1, 1, 2]),
     storage: { ...planStorage(chance.split('storage')), ...planClosing(chance.split('closing')) },
     // A large cache would hide from the audit that objects are gone.
-    tiering: {
-      ...tiering,
-      cacheBytes: chance.pick([0, 0, 16_384]),
-      bounds: { ...tiering.bounds, pace: TIER_PACE },
-    },
+    tiering: { ...tiering, cacheBytes: chance.pick([0, 0, 16_384]), bounds: { ...tiering.bounds, pace: TIER_PACE } },
     uploadPartBytes: chance.pick([3_000, 1_000_000]),
     rangesWith200: chance.chance(0.25),
     lastCut: chance.chance(0.5),

@@ -7,12 +7,7 @@ import type { Site, SiteTopic } from './site.ts'
 import type { OperatorWorld } from './world.ts'
 
 const encoder = new TextEncoder()
-const OPTIONS = {
-  lingerMs: 0,
-  autoCreateTopics: false,
-  requestTimeoutMs: 2_000,
-  deliveryTimeoutMs: 20_000,
-}
+const OPTIONS = { lingerMs: 0, autoCreateTopics: false, requestTimeoutMs: 2_000, deliveryTimeoutMs: 20_000 }
 
 export class LiveProducer {
   /** The cluster that answers at its addresses. */

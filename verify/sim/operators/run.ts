@@ -27,10 +27,7 @@ export async function runOperatorSeed(options: SeedOptions): Promise<SeedResult>
   const plan = planOperators(simulation.chance.split('plan'), conditions)
   const world = new OperatorWorld(simulation, plan)
   const planned = plan.steps.filter(({ index }) => options.without?.has(index) !== true)
-  const undo = [
-    bug?.plant?.(simulation.chance.split('bug')),
-    shrinkUploadParts(plan.uploadPartBytes),
-  ]
+  const undo = [bug?.plant?.(simulation.chance.split('bug')), shrinkUploadParts(plan.uploadPartBytes)]
   try {
     await play(world, planned)
   } catch (error) {
@@ -51,9 +48,7 @@ async function play(world: OperatorWorld, steps: readonly Step[]): Promise<void>
   world.note(`scenario ${plan.scenario}, ${plan.nodes} nodes, ${plan.targetNodes} in the target`)
   const rangeAs200 = plan.rangesWith200 ? 1 : 0
   store.faults.rangeAs200 = rangeAs200
-  const primary = world.addSite({
-    ...{ name: 'primary', hostPrefix: 'primary', nodes: plan.nodes, retentionMs: -1 },
-  })
+  const primary = world.addSite({ ...{ name: 'primary', hostPrefix: 'primary', nodes: plan.nodes, retentionMs: -1 } })
   primary.supervise()
   const created = Promise.all(plan.topics.map((topic) => addTopic(world, primary, topic)))
   if (!(await stage(world, 'the setup', created))) return
@@ -63,10 +58,7 @@ async function play(world: OperatorWorld, steps: readonly Step[]): Promise<void>
   const cast: Cast = { world, primary, job, producers }
   const jobDone = job.run()
   void auditContinuously(world)
-  const scenario = Promise.all([
-    SCENARIO_RUNS[plan.scenario](cast),
-    ...steps.map((step) => takeStep(cast, step)),
-  ])
+  const scenario = Promise.all([SCENARIO_RUNS[plan.scenario](cast), ...steps.map((step) => takeStep(cast, step))])
   if (!(await stage(world, 'the timeline', world.sleep(TIMELINE_MS)))) return
 
   world.phase = 'healed'

@@ -6,12 +6,7 @@ import { runClone, setRetention, setTiering, type Target, trim } from './actions
 import { FAULT_MS_MAX, type Step } from './plan.ts'
 import type { Cast } from './scenarios.ts'
 
-const ACTION_RUNS = {
-  trim,
-  'set-retention': setRetention,
-  'set-tiering': setTiering,
-  clone: runClone,
-}
+const ACTION_RUNS = { trim, 'set-retention': setRetention, 'set-tiering': setTiering, clone: runClone }
 
 /** Resolves when the step is over. What it draws does not depend on the other steps, so that they can be left out. */
 export async function takeStep(cast: Cast, step: Step): Promise<void> {
@@ -58,11 +53,7 @@ export async function takeStep(cast: Cast, step: Step): Promise<void> {
   }
 }
 
-function crash(
-  { world }: Cast,
-  name: 'kill-node' | 'cut-node' | 'cut-cluster',
-  chance: Prng,
-): void {
+function crash({ world }: Cast, name: 'kill-node' | 'cut-node' | 'cut-cluster', chance: Prng): void {
   if (world.liveSites.length === 0) return
   const site = chance.pick(world.liveSites)
   const { ids } = site.cluster

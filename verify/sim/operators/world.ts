@@ -84,11 +84,7 @@ export class OperatorWorld {
   }
 
   /** Runs `body` as a process of its own with a client of the site. */
-  command<T>(
-    name: string,
-    site: Site,
-    body: (client: Cluster, env: Env) => Promise<T>,
-  ): Command<T> {
+  command<T>(name: string, site: Site, body: (client: Cluster, env: Env) => Promise<T>): Command<T> {
     this.commands += 1
     const host = this.simulation.host(`${name}-${this.commands}`)
     const env = host.boot()

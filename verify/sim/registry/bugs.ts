@@ -71,7 +71,4 @@ const OF_THE_REGISTRY: readonly Bug[] = [
   },
 ]
 
-export const REGISTRY_BUGS: readonly Bug[] = OF_THE_REGISTRY.map((bug) => ({
-  ...bug,
-  mode: 'registry',
-}))
+export const REGISTRY_BUGS: readonly Bug[] = OF_THE_REGISTRY.map((bug) => ({ ...bug, mode: 'registry' }))

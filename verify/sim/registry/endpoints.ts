@@ -66,10 +66,7 @@ export class RegistryEndpoints {
   }
 }
 
-async function answer(
-  service: Chronik['registry'],
-  request: RegistryHttpRequest,
-): Promise<RestReply> {
+async function answer(service: Chronik['registry'], request: RegistryHttpRequest): Promise<RestReply> {
   const { status, body } = await service.answer(request, ASKER)
   if (typeof body !== 'string') throw new Error(`${request.path}: the list has several pages`)
   const json: unknown = JSON.parse(body)

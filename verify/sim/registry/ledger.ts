@@ -20,8 +20,7 @@ export interface SeenVersion {
   readonly deleted: boolean
 }
 
-export const areCompatible = (a: TestSchema, b: TestSchema): boolean =>
-  a.field !== b.field || a.type === b.type
+export const areCompatible = (a: TestSchema, b: TestSchema): boolean => a.field !== b.field || a.type === b.type
 
 export function bodyOf({ unique, field, type }: TestSchema): { readonly schema: string } {
   const fields = [

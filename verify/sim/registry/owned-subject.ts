@@ -19,9 +19,7 @@ interface Change {
 }
 
 const textOf = (versions: readonly Modelled[]): string =>
-  versions
-    .map((one) => `${one.version}=${one.schema.unique}${one.deleted ? ' (deleted)' : ''}`)
-    .join(', ')
+  versions.map((one) => `${one.version}=${one.schema.unique}${one.deleted ? ' (deleted)' : ''}`).join(', ')
 
 export class OwnedSubject {
   readonly #ledger: SchemaLedger
@@ -86,11 +84,7 @@ export class OwnedSubject {
     if (!this.#isUnchecked && !areCompatible(live.at(-1)?.schema ?? schema, schema)) {
       const code = RegistryErrorCode.incompatibleSchema
       const refusal = { code, otherwise: 'incompatible-accepted' } as const
-      return void (await this.#change(client, {
-        ...request,
-        refusal,
-        counter: 'incompatible schemas',
-      }))
+      return void (await this.#change(client, { ...request, refusal, counter: 'incompatible schemas' }))
     }
     const added = { version: (before.at(-1)?.version ?? 0) + 1, schema, deleted: false }
     const json = await this.#change(client, { ...request, after: [...before, added] })

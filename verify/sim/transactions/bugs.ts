@@ -66,8 +66,7 @@ const OF_READS: readonly Bug[] = [
   {
     name: 'lso-ignored',
     what: 'read_committed reads up to the high watermark, so that transactions read from each other',
-    plant: () =>
-      replace(TransactionLedger.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
+    plant: () => replace(TransactionLedger.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
   },
   {
     name: 'snapshot-forgets-open',
@@ -75,9 +74,7 @@ const OF_READS: readonly Bug[] = [
     nodes: 1,
     needs: { faults: ['rolling-restart'] },
     plant: () =>
-      replace(TransactionLedger.prototype, 'restore', (_self, original, [image]) =>
-        original({ ...image, open: [] }),
-      ),
+      replace(TransactionLedger.prototype, 'restore', (_self, original, [image]) => original({ ...image, open: [] })),
   },
   {
     name: 'new-leader-forgets-open',
@@ -112,17 +109,13 @@ const OF_MARKERS: readonly Bug[] = [
     what: "a partition takes a marker with the epoch of its producer's previous marker for a repeat",
     plant: () => {
       const seen = new WeakMap<PartitionTransactions, Set<string>>()
-      return replace(
-        PartitionTransactions.prototype,
-        'writeMarker',
-        async (self, original, [marker]) => {
-          const key = `${marker.producerId} ${marker.producerEpoch}`
-          if (seen.get(self)?.has(key) === true) return ErrorCode.NONE
-          const errorCode = await original(marker)
-          if (errorCode === ErrorCode.NONE) seen.set(self, (seen.get(self) ?? new Set()).add(key))
-          return errorCode
-        },
-      )
+      return replace(PartitionTransactions.prototype, 'writeMarker', async (self, original, [marker]) => {
+        const key = `${marker.producerId} ${marker.producerEpoch}`
+        if (seen.get(self)?.has(key) === true) return ErrorCode.NONE
+        const errorCode = await original(marker)
+        if (errorCode === ErrorCode.NONE) seen.set(self, (seen.get(self) ?? new Set()).add(key))
+        return errorCode
+      })
     },
   },
   {
@@ -165,8 +158,7 @@ const OF_WRITES: readonly Bug[] = [
     plant: () =>
       replace(TransactionJoins.prototype, 'join', async (_self, original, [join]) => {
         const result = await original(join)
-        if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE)
-          return result
+        if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) return result
         return { kind: 'joined' as const, position: { coordinatorEpoch: Infinity, offset: 0 } }
       }),
   },
@@ -194,15 +186,11 @@ const OF_WRITES: readonly Bug[] = [
     name: 'fenced-commit-confirmed',
     what: 'EndTxn of a fenced producer is answered as a success',
     plant: () =>
-      replace(
-        TransactionShard.prototype,
-        'end',
-        async (_self, original, [id, request, connectedAtMs]) => {
-          const result = await original(id, request, connectedAtMs)
-          const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
-          return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
-        },
-      ),
+      replace(TransactionShard.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
+        const result = await original(id, request, connectedAtMs)
+        const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
+        return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
+      }),
   },
   {
     name: 'unknown-as-failure',
@@ -221,9 +209,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'pending-offsets-visible',
     what: "a transaction's offsets count before its marker",
     plant: () =>
-      replace(ShardOffsets.prototype, 'apply', (_self, original, [record]) =>
-        original(record, NO_PRODUCER_ID),
-      ),
+      replace(ShardOffsets.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
   },
   {
     name: 'unstable-offset-served',
@@ -233,11 +219,11 @@ const OF_WRITES: readonly Bug[] = [
   {
     name: 'live-transaction-orphaned',
     what: 'the coordinator tells the orphan finder that it does not hold a transaction that it holds',
-    plant: () =>
-      replace(TransactionShard.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
+    plant: () => replace(TransactionShard.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
   },
 ]
 
-export const TRANSACTION_BUGS: readonly Bug[] = [...OF_READS, ...OF_MARKERS, ...OF_WRITES].map(
-  (bug): Bug => ({ ...bug, mode: 'transactions' }),
-)
+export const TRANSACTION_BUGS: readonly Bug[] = [...OF_READS, ...OF_MARKERS, ...OF_WRITES].map((bug): Bug => ({
+  ...bug,
+  mode: 'transactions',
+}))

@@ -15,14 +15,7 @@ const batch = (offset: number, producerId: number, what: string): Batch => ({
 /** `a` commits an input, `b` turns it into an output and a row, and `c` is aborted. */
 function sound() {
   const txn = (id: string, producerId: number, outcome: 'commit' | 'abort'): Transaction => ({
-    ...{
-      id,
-      transactionalId: id,
-      version: 2,
-      producerId,
-      producerEpoch: 0,
-      input: id === 'b' ? 'in' : '',
-    },
+    ...{ id, transactionalId: id, version: 2, producerId, producerEpoch: 0, input: id === 'b' ? 'in' : '' },
     ...{ writes: [], reads: [], asked: { outcome, atMs: 10 }, told: { result: 'done', atMs: 20 } },
   })
   const [a, b, c] = [txn('a', 1, 'commit'), txn('b', 2, 'commit'), txn('c', 3, 'abort')]
@@ -43,52 +36,31 @@ function sound() {
   history.transactions.push(a, b, c)
   history.reads.push(read)
   history.offsets.push({ ...offset, outputEnd: 2 })
-  history.logs
-    .set('in', { batches: input, trimmedBelow: 0 })
-    .set('out', { batches: output, trimmedBelow: 0 })
+  history.logs.set('in', { batches: input, trimmedBelow: 0 }).set('out', { batches: output, trimmedBelow: 0 })
   history.tables.set('table', [{ offset: 0, key: 'k', token: 'b1' }])
   return { history, a, b, c, input, output, read, offset }
 }
 
 const SPOILERS: readonly [ProblemName, (parts: ReturnType<typeof sound>) => unknown][] = [
-  [
-    'aborted-read',
-    ({ history, read, input }) => history.reads.push({ ...read, entries: input[1]!.entries }),
-  ],
+  ['aborted-read', ({ history, read, input }) => history.reads.push({ ...read, entries: input[1]!.entries })],
   ['unstable-read', ({ history, read }) => history.reads.push({ ...read, atMs: 5 })],
-  [
-    'unstable-read',
-    ({ history, read }) => history.reads.push({ ...read, lastStableOffset: 2, highWatermark: 3 }),
-  ],
+  ['unstable-read', ({ history, read }) => history.reads.push({ ...read, lastStableOffset: 2, highWatermark: 3 })],
   ['lost-transaction', ({ history, read }) => history.reads.push({ ...read, entries: [] })],
   ['lost-transaction', ({ output }) => (output[1] = batch(1, 2, 'abort'))],
   ['torn-transaction', ({ a }) => a.writes.push({ partition: 'out', key: 'k', token: 'a1' })],
   ['hanging-transaction', ({ input }) => input.pop()],
   ['aborted-committed', ({ input }) => (input[3] = batch(3, 3, 'commit'))],
-  [
-    'aborted-committed',
-    ({ history }) => history.grants.push({ producerId: 1, producerEpoch: 1, atMs: 5 }),
-  ],
+  ['aborted-committed', ({ history }) => history.grants.push({ producerId: 1, producerEpoch: 1, atMs: 5 })],
   ['retry-written', ({ output }) => output.push(batch(2, 2, 'b0'), batch(3, 2, 'commit'))],
   ['wrong-offset', ({ c }) => (c.writes[0]!.offset = 0)],
-  [
-    'not-exactly-once',
-    ({ b }) => b.writes.push({ partition: 'table', key: 'k', token: 'b1', source: 0 }),
-  ],
+  ['not-exactly-once', ({ b }) => b.writes.push({ partition: 'table', key: 'k', token: 'b1', source: 0 })],
   ['not-exactly-once', ({ b }) => (b.writes[0] = { partition: 'out', key: 'k', token: 'b0' })],
-  [
-    'offset-without-output',
-    ({ history, offset }) => history.offsets.push({ ...offset, transaction: 'c' }),
-  ],
-  [
-    'offset-without-output',
-    ({ history, offset }) => history.offsets.push({ ...offset, outputEnd: 1 }),
-  ],
+  ['offset-without-output', ({ history, offset }) => history.offsets.push({ ...offset, transaction: 'c' })],
+  ['offset-without-output', ({ history, offset }) => history.offsets.push({ ...offset, outputEnd: 1 })],
   ['offset-lost', ({ history, offset }) => history.offsets.push({ ...offset, offset: -1 })],
   [
     'stale-stable-offset',
-    ({ history }) =>
-      history.stableOffsets.push({ partition: 'in', offset: 1, sentMs: 40, atMs: 41 }),
+    ({ history }) => history.stableOffsets.push({ partition: 'in', offset: 1, sentMs: 40, atMs: 41 }),
   ],
   ['newest-lost', ({ history }) => history.tables.set('table', [])],
   ['read-cycle', ({ a }) => a.reads.push('b0')],

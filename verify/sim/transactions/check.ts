@@ -34,33 +34,20 @@ export function checkTransactions(history: History): Problem[] {
     }
   }
   const { transactions } = history
-  const writers = new Map(
-    transactions.flatMap((txn) => txn.writes.map(({ token }) => [token, txn])),
-  )
+  const writers = new Map(transactions.flatMap((txn) => txn.writes.map(({ token }) => [token, txn])))
   const committed = new Set(
-    transactions.filter(({ writes }) =>
-      writes.some(({ token }) => logged.get(token)?.fate === 'commit'),
-    ),
+    transactions.filter(({ writes }) => writes.some(({ token }) => logged.get(token)?.fate === 'commit')),
   )
   const facts = { history, records, logged, writers, committed, fail }
   for (const transaction of transactions) checkOutcome(facts, transaction)
   for (const read of history.reads) checkRead(facts, read)
-  for (const check of [
-    checkStableOffsets,
-    checkOffsets,
-    checkExactlyOnce,
-    checkTables,
-    checkCycles,
-  ]) {
+  for (const check of [checkStableOffsets, checkOffsets, checkExactlyOnce, checkTables, checkCycles]) {
     check(facts)
   }
   return problems
 }
 
-function checkOutcome(
-  { history, records, logged, committed, fail }: Facts,
-  txn: Transaction,
-): void {
+function checkOutcome({ history, records, logged, committed, fail }: Facts, txn: Transaction): void {
   const { id, asked, told } = txn
   const isConfirmed = asked?.outcome === 'commit' && told?.result === 'done'
   for (const { token, partition, offset } of txn.writes) {
@@ -115,14 +102,9 @@ function checkRead({ history, records, writers, committed, fail }: Facts, read: 
 }
 
 function checkStableOffsets({ history: { stableOffsets, reads }, fail }: Facts): void {
-  const seen = [
-    ...stableOffsets,
-    ...reads.map((read) => ({ ...read, offset: read.lastStableOffset })),
-  ]
+  const seen = [...stableOffsets, ...reads.map((read) => ({ ...read, offset: read.lastStableOffset }))]
   for (const { partition, offset, sentMs } of stableOffsets) {
-    const higher = seen.find(
-      (one) => one.partition === partition && one.atMs < sentMs && one.offset > offset,
-    )
+    const higher = seen.find((one) => one.partition === partition && one.atMs < sentMs && one.offset > offset)
     if (higher === undefined) continue
     const text = `${offset} at ${sentMs.toFixed(1)} ms, after ${higher.offset} at ${higher.atMs.toFixed(1)} ms`
     fail('stale-stable-offset', partition, text)
@@ -131,14 +113,7 @@ function checkStableOffsets({ history: { stableOffsets, reads }, fail }: Facts):
 
 function checkOffsets({ history, logged, committed, fail }: Facts): void {
   const byId = new Map(history.transactions.map((txn) => [txn.id, txn]))
-  for (const {
-    partition,
-    offset,
-    transaction,
-    requireStable,
-    sentMs,
-    outputEnd,
-  } of history.offsets) {
+  for (const { partition, offset, transaction, requireStable, sentMs, outputEnd } of history.offsets) {
     const where = `${partition} at ${sentMs.toFixed(1)} ms`
     const writer = byId.get(transaction)
     if (offset >= 0 && (writer?.offset !== offset || !committed.has(writer))) {
@@ -146,11 +121,7 @@ function checkOffsets({ history, logged, committed, fail }: Facts): void {
     } else if (outputEnd !== undefined) {
       const isOpen = (token: string): boolean => (logged.get(token)?.endedAt ?? -1) >= outputEnd
       if (writer?.writes.some(({ token, source }) => source !== undefined && isOpen(token))) {
-        fail(
-          'offset-without-output',
-          where,
-          `${offset} of ${transaction}, before the output's marker`,
-        )
+        fail('offset-without-output', where, `${offset} of ${transaction}, before the output's marker`)
       }
     }
     if (!requireStable) continue
@@ -167,9 +138,7 @@ function checkOffsets({ history, logged, committed, fail }: Facts): void {
 /** Below the last committed offset each committed input has one committed output, and above it none. */
 function checkExactlyOnce({ history, records, committed, fail }: Facts): void {
   for (const [partition, inputs] of records) {
-    const last = history.offsets.findLast(
-      (read) => read.partition === partition && read.requireStable,
-    )
+    const last = history.offsets.findLast((read) => read.partition === partition && read.requireStable)
     if (last === undefined) continue
     const outputs = Map.groupBy(
       [...committed].filter(({ input }) => input === partition).flatMap(({ writes }) => writes),
@@ -193,8 +162,7 @@ function checkTables({ history, committed, fail }: Facts): void {
       .filter(({ partition }) => partition === name)
       .toSorted((a, b) => (a.offset ?? -1) - (b.offset ?? -1))
     for (const [key, token] of new Map(inOrder.map((write) => [write.key, write.token]))) {
-      if (read.get(key) !== token)
-        fail('newest-lost', name, `${key} is ${read.get(key)}, not ${token}`)
+      if (read.get(key) !== token) fail('newest-lost', name, `${key} is ${read.get(key)}, not ${token}`)
     }
   }
 }

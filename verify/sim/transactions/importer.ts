@@ -32,11 +32,7 @@ export async function runImporter(client: Client, history: History): Promise<voi
   }
 }
 
-async function transact(
-  client: Client,
-  history: History,
-  producer: TransactionalProducer,
-): Promise<void> {
+async function transact(client: Client, history: History, producer: TransactionalProducer): Promise<void> {
   const { world, chance } = client
   await producer.begin()
   const txn: Transaction = {
@@ -45,11 +41,7 @@ async function transact(
   }
   history.transactions.push(txn)
   for (const place of INPUTS) {
-    const write: PlacedWrite = {
-      partition: nameOf(place),
-      key: '',
-      token: `${txn.id}#${place.partition}`,
-    }
+    const write: PlacedWrite = { partition: nameOf(place), key: '', token: `${txn.id}#${place.partition}` }
     txn.writes.push(write)
     producer.send({ ...place, key: null, value: Buffer.from(write.token) }).then(
       ({ offset }) => (write.offset = offset),
@@ -59,9 +51,7 @@ async function transact(
       },
     )
   }
-  await client.sleep(
-    client.misbehaves(0.05) ? TIMEOUT_MS + chance.between(0, 250) : chance.between(0, 5),
-  )
+  await client.sleep(client.misbehaves(0.05) ? TIMEOUT_MS + chance.between(0, 250) : chance.between(0, 5))
   const outcome = chance.chance(0.75) ? 'commit' : 'abort'
   txn.asked = { outcome, atMs: world.nowMs }
   try {

@@ -28,9 +28,7 @@ export function repeatMarkersLate(world: WorkloadWorld): (() => void)[] {
       const earlier = [...(received.get(self) ?? [])].filter((one) => one.producerId === producerId)
       if (earlier.length === 0) return undefined
       world.count('late markers')
-      void Promise.resolve(chance.pick(earlier.slice(-2))).then((marker) =>
-        self.writeMarker(marker),
-      )
+      void Promise.resolve(chance.pick(earlier.slice(-2))).then((marker) => self.writeMarker(marker))
       return undefined
     }),
   ]
@@ -38,16 +36,12 @@ export function repeatMarkersLate(world: WorkloadWorld): (() => void)[] {
 
 /** Only a loss of data explains an orphan, and the orphan finder would hide any other cause from the checker. */
 export function forbidOrphans(world: WorkloadWorld): () => void {
-  return replace(
-    PartitionTransactions.prototype,
-    'abortOrphan',
-    async (_self, original, [orphan]) => {
-      const errorCode = await original(orphan)
-      if (errorCode !== ErrorCode.NONE) return errorCode
-      const where = `producer ${orphan.producerId}, epoch ${orphan.producerEpoch}`
-      const text = `the orphan finder aborted its transaction at offset ${orphan.firstOffset}`
-      world.report({ name: 'hanging-transaction', where, text })
-      return errorCode
-    },
-  )
+  return replace(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
+    const errorCode = await original(orphan)
+    if (errorCode !== ErrorCode.NONE) return errorCode
+    const where = `producer ${orphan.producerId}, epoch ${orphan.producerEpoch}`
+    const text = `the orphan finder aborted its transaction at offset ${orphan.firstOffset}`
+    world.report({ name: 'hanging-transaction', where, text })
+    return errorCode
+  })
 }

@@ -22,12 +22,7 @@ export async function readCommitted(
   { from, maxWaitMs = 0 }: { readonly from: number; readonly maxWaitMs?: number },
 ): Promise<Fetched | 'trimmed' | undefined> {
   const maxBytes = client.misbehaves(0.4) ? client.chance.pick([1, 1_500]) : 1 << 20
-  const fetched = await fetchOnce(client, place, {
-    from,
-    isolation: 'committed',
-    maxBytes,
-    maxWaitMs,
-  })
+  const fetched = await fetchOnce(client, place, { from, isolation: 'committed', maxBytes, maxWaitMs })
   if (typeof fetched !== 'object') return fetched
   const { entries, nextOffset, lastStableOffset, highWatermark } = fetched
   history.reads.push({
@@ -37,11 +32,7 @@ export async function readCommitted(
   return fetched
 }
 
-export async function readStableOffset(
-  client: Client,
-  history: History,
-  place: Place,
-): Promise<number> {
+export async function readStableOffset(client: Client, history: History, place: Place): Promise<number> {
   const sentMs = client.world.nowMs
   const offset = await offsetOf(client, place, 'stable')
   history.stableOffsets.push({ partition: nameOf(place), offset, sentMs, atMs: client.world.nowMs })
@@ -49,11 +40,7 @@ export async function readStableOffset(
 }
 
 /** Retries until the group's offset is known; with `requireStable`, until no transaction has one pending. */
-export async function readOffset(
-  client: Client,
-  place: Place,
-  requireStable: boolean,
-): Promise<OffsetRead> {
+export async function readOffset(client: Client, place: Place, requireStable: boolean): Promise<OffsetRead> {
   const sentMs = client.world.nowMs
   const topics = [{ name: place.topic, partitionIndexes: [place.partition] }]
   const response = await client.insist(offsetFetch, {
@@ -65,12 +52,7 @@ export async function readOffset(
 }
 
 /** Looks at the output as soon as the offset of a transaction that has just committed is visible. */
-export async function chaseOffset(
-  client: Client,
-  history: History,
-  place: Place,
-  transaction: string,
-): Promise<void> {
+export async function chaseOffset(client: Client, history: History, place: Place, transaction: string): Promise<void> {
   for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
     const read = await readOffset(client, place, false)
     if (read.transaction === transaction) {
@@ -87,9 +69,7 @@ export async function runObserver(client: Client, history: History): Promise<voi
   while (world.phase !== 'ending') {
     const place = chance.pick([...INPUTS, OUTPUT, TABLE])
     const stable = await readStableOffset(client, history, place)
-    const from = chance.chance(0.5)
-      ? chance.between(0, stable)
-      : Math.max(0, stable - chance.below(3))
+    const from = chance.chance(0.5) ? chance.between(0, stable) : Math.max(0, stable - chance.below(3))
     await readCommitted(client, history, place, { from, maxWaitMs: chance.pick([0, 50]) })
     if (chance.chance(0.4)) {
       const read = await readOffset(client, chance.pick(INPUTS), false)

@@ -5,15 +5,7 @@ import { type Client, nameOf, type Place } from '../workload/client.ts'
 import { TransactionalProducer } from '../workload/producer.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 import type { History, PlacedWrite, Transaction } from './history.ts'
-import {
-  chaseOffset,
-  GROUP,
-  INPUTS,
-  OUTPUT,
-  readCommitted,
-  readOffset,
-  TABLE,
-} from './observing.ts'
+import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observing.ts'
 
 export interface ProcessorOptions {
   readonly input: Place
@@ -77,11 +69,7 @@ class Instance {
     this.#processor = processor
     this.#version = client.chance.pick(options.versions)
     const { timeoutMs } = options
-    this.#producer = new TransactionalProducer(client, {
-      transactionalId,
-      version: this.#version,
-      timeoutMs,
-    })
+    this.#producer = new TransactionalProducer(client, { transactionalId, version: this.#version, timeoutMs })
   }
 
   async run(): Promise<void> {
@@ -115,9 +103,7 @@ class Instance {
       ...{ input: nameOf(processor.options.input), writes: [], reads: [] },
     }
     processor.history.transactions.push(txn)
-    client.note(
-      `begins ${txn.id}: v${txn.version}, producer ${txn.producerId}, epoch ${txn.producerEpoch}`,
-    )
+    client.note(`begins ${txn.id}: v${txn.version}, producer ${txn.producerId}, epoch ${txn.producerEpoch}`)
     const isComplete = await this.#work(txn, position)
     await this.#perhapsStall()
     // The last transaction is left to its timeout.
@@ -151,9 +137,7 @@ class Instance {
     const entries = fetched?.entries.slice(0, RECORDS_MAX) ?? []
     txn.reads.push(...entries.map(({ token }) => token))
     const outputs = entries.map(({ offset }) => ({ key: 'output', source: offset }))
-    const rows = Array.from({ length: chance.below(3) }, () => ({
-      key: `k${chance.below(TABLE_KEYS)}`,
-    }))
+    const rows = Array.from({ length: chance.below(3) }, () => ({ key: `k${chance.below(TABLE_KEYS)}` }))
     const sent = await Promise.all([this.#send(txn, OUTPUT, outputs), this.#send(txn, TABLE, rows)])
     if (!sent.every(Boolean)) return false
     const next = fetched?.entries[RECORDS_MAX]?.offset ?? fetched?.nextOffset ?? from
@@ -173,10 +157,7 @@ class Instance {
     })
     txn.writes.push(...writes)
     const isPipelined = writes.length > 1 && this.#client.chance.chance(0.3)
-    return this.#producer.send(
-      place,
-      isPipelined ? [writes.slice(0, 1), writes.slice(1)] : [writes],
-    )
+    return this.#producer.send(place, isPipelined ? [writes.slice(0, 1), writes.slice(1)] : [writes])
   }
 
   async #perhapsStall(): Promise<void> {
@@ -193,8 +174,6 @@ class Instance {
     }
     // Near the timeout, the producer's EndTxn races with the coordinator's abort.
     const { timeoutMs } = this.#processor.options
-    await client.sleep(
-      how === 'pause' ? timeoutMs + chance.between(-20, 250) : chance.between(0, 60),
-    )
+    await client.sleep(how === 'pause' ? timeoutMs + chance.between(-20, 250) : chance.between(0, 60))
   }
 }

@@ -20,16 +20,7 @@ const { INPUTS, OUTPUT, TABLE } = observing
 
 export function transactionNeeds(options: SeedOptions): WorkloadNeeds {
   return {
-    moments: [
-      'end',
-      'end',
-      'end done',
-      'end done',
-      'produce',
-      'produce done',
-      'offsets',
-      'offsets done',
-    ],
+    moments: ['end', 'end', 'end done', 'end done', 'produce', 'produce done', 'offsets', 'offsets done'],
     configs: {
       'transaction.state.log.num.partitions': options.seed % 4 === 0 ? '2' : '1',
       'transaction.state.log.segment.bytes': '4096',
@@ -44,17 +35,9 @@ export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
     ...transactionNeeds(options),
     counters: [
       "transactions of Chronik's client",
-      ...[1, 2].flatMap((version) => [
-        `commits of version ${version}`,
-        `aborts of version ${version}`,
-      ]),
+      ...[1, 2].flatMap((version) => [`commits of version ${version}`, `aborts of version ${version}`]),
       ...['zombies', 'fenced producers', 'aborts by the coordinator', 'unknown outcomes'],
-      ...[
-        'late markers',
-        'repeated markers',
-        'failovers between prepare and complete',
-        'compacted records',
-      ],
+      ...['late markers', 'repeated markers', 'failovers between prepare and complete', 'compacted records'],
     ],
     instrument: (world) => [...repeatMarkersLate(world), forbidOrphans(world)],
     create: (world) => new TransactionWorkload(world),
@@ -84,11 +67,7 @@ export class TransactionWorkload implements Workload {
     ]
     this.#processors = INPUTS.map((input) => {
       const versions = chance.pick([[1], [2], [2], [1, 2]] as const)
-      return new Processor(world, this.#history, {
-        input,
-        versions,
-        timeoutMs: chance.pick([300, 1_000]),
-      })
+      return new Processor(world, this.#history, { input, versions, timeoutMs: chance.pick([300, 1_000]) })
     })
   }
 
@@ -96,8 +75,7 @@ export class TransactionWorkload implements Workload {
     const world = this.#world
     for (const processor of this.#processors) processor.start()
     void world.spawn('observer', (client) => observing.runObserver(client, this.#history))
-    if (this.#imports)
-      this.#imported = world.spawn('importer', (client) => runImporter(client, this.#history))
+    if (this.#imports) this.#imported = world.spawn('importer', (client) => runImporter(client, this.#history))
     if (this.#trims) void world.spawn('trimmer', (client) => this.#trim(client))
   }
 
@@ -118,28 +96,12 @@ export class TransactionWorkload implements Workload {
     if (!progressed) return
     world.phase = 'ending'
     const stopped = world.until(() => this.#processors.every(({ isStopped }) => isStopped))
-    if (
-      !(await world.stage(
-        Promise.all([stopped, this.#imported]),
-        STAGE_MS_MAX,
-        stuck('the processors'),
-      ))
-    )
-      return
+    if (!(await world.stage(Promise.all([stopped, this.#imported]), STAGE_MS_MAX, stuck('the processors')))) return
     if (world.plan.lastCut) for (const node of world.rig.nodes) node.powerCut(0)
     let where = ''
-    const ended = world.spawn('auditor', (client) =>
-      this.#awaitEnds(client, (what) => (where = what)),
-    )
+    const ended = world.spawn('auditor', (client) => this.#awaitEnds(client, (what) => (where = what)))
     const text = `a transaction is open ${STAGE_MS_MAX} ms after the last request`
-    if (
-      !(await world.stage(ended, STAGE_MS_MAX, () => ({
-        name: 'hanging-transaction',
-        where,
-        text,
-      })))
-    )
-      return
+    if (!(await world.stage(ended, STAGE_MS_MAX, () => ({ name: 'hanging-transaction', where, text })))) return
     const read = world.spawn('auditor', (client) => this.#readEverything(client))
     if (!(await world.stage(read, STAGE_MS_MAX, stuck('the last read')))) return
     for (const problem of checkTransactions(this.#history)) world.report(problem)
@@ -162,12 +124,10 @@ export class TransactionWorkload implements Workload {
     for (const place of [...INPUTS, OUTPUT, TABLE]) {
       waitsFor(nameOf(place))
       const end = await offsetOf(client, place, 'end')
-      while ((await observing.readStableOffset(client, this.#history, place)) < end)
-        await client.sleep(100)
+      while ((await observing.readStableOffset(client, this.#history, place)) < end) await client.sleep(100)
     }
     waitsFor('the offsets of the group')
-    for (const input of INPUTS)
-      this.#history.offsets.push(await observing.readOffset(client, input, true))
+    for (const input of INPUTS) this.#history.offsets.push(await observing.readOffset(client, input, true))
   }
 
   async #readEverything(client: Client): Promise<void> {
@@ -200,21 +160,15 @@ export class TransactionWorkload implements Workload {
       .flatMap(({ writes }) => writes.filter(({ partition }) => tables.has(partition)))
     const kept = new Set(tables.get(nameOf(TABLE))?.map(({ token }) => token))
     world.count('compacted records', tableWrites.filter(({ token }) => !kept.has(token)).length)
-    world.count(
-      'unknown outcomes',
-      transactions.filter(({ told }) => told?.result === 'unknown').length,
-    )
-    const unended = transactions.filter(
-      ({ told, writes }) => told?.result !== 'done' && writes[0]?.offset,
-    )
+    world.count('unknown outcomes', transactions.filter(({ told }) => told?.result === 'unknown').length)
+    const unended = transactions.filter(({ told, writes }) => told?.result !== 'done' && writes[0]?.offset)
     world.count('aborts by the coordinator', unended.filter(({ asked }) => !asked).length)
     for (const { batches } of this.#copies) {
       const last = new Map<number, Batch>()
       for (const batch of batches) {
         const before = last.get(batch.producerId)
         last.set(batch.producerId, batch)
-        if (!batch.marker || !before?.marker || before.producerEpoch !== batch.producerEpoch)
-          continue
+        if (!batch.marker || !before?.marker || before.producerEpoch !== batch.producerEpoch) continue
         const isFailover = batch.marker.coordinatorEpoch > before.marker.coordinatorEpoch
         world.count(isFailover ? 'failovers between prepare and complete' : 'repeated markers')
       }

@@ -20,11 +20,7 @@ export interface Place {
 export const nameOf = ({ topic, partition }: Place): string => `${topic}-${partition}`
 
 /** A partition's leader, a coordinator, or a node by its id. */
-export type Target =
-  | Place
-  | { readonly group: string }
-  | { readonly transactionalId: string }
-  | number
+export type Target = Place | { readonly group: string } | { readonly transactionalId: string } | number
 
 export interface Call<Input, Response> {
   readonly to: Target

@@ -62,8 +62,7 @@ export function withFates(batches: readonly Batch[]): LoggedRecord[] {
   return batches
     .toReversed()
     .flatMap(({ offset, producerId, isTransactional, marker, entries }) => {
-      if (marker !== undefined)
-        nextMarker.set(producerId, { fate: marker.outcome, endedAt: offset })
+      if (marker !== undefined) nextMarker.set(producerId, { fate: marker.outcome, endedAt: offset })
       const end = isTransactional
         ? (nextMarker.get(producerId) ?? ({ fate: 'open', endedAt: Infinity } as const))
         : ({ fate: 'commit', endedAt: -1 } as const)

@@ -35,15 +35,7 @@ export interface WorkloadNeeds {
   readonly configs: Readonly<Record<string, string>>
 }
 
-const OF_ONE_NODE = [
-  'kill',
-  'power-cut',
-  'cut-at-step',
-  'disk-stall',
-  'disk-full',
-  'reset',
-  'rolling-restart',
-] as const
+const OF_ONE_NODE = ['kill', 'power-cut', 'cut-at-step', 'disk-stall', 'disk-full', 'reset', 'rolling-restart'] as const
 const OF_A_CLUSTER = [
   ...(['kill-leader', 'kill-leader', 'depose-leader', 'depose-leader', 'pause-leader'] as const),
   ...(['node-one-way', 'node-reset', 'slow-node-link', 'flaky-link', 'long-down'] as const),
@@ -51,11 +43,7 @@ const OF_A_CLUSTER = [
 const UNAIMED = ['partition', 'kill-all', 'cut-all', 'rolling-restart', 'kill-in-catch-up'] as const
 const AIMED_FROM = 3_000
 
-export function planWorkload(
-  chance: Prng,
-  options: SeedOptions,
-  needs: WorkloadNeeds,
-): WorkloadPlan {
+export function planWorkload(chance: Prng, options: SeedOptions, needs: WorkloadNeeds): WorkloadPlan {
   const nodes = options.nodes ?? chance.pick([1, 3, 3, 3, 3, 3, 3])
   const isTiered = options.bug?.needs?.tiers ?? chance.chance(0.25)
   const base = makePlan(chance.split('base'), 'short', { nodes, builds: 'one' })
@@ -108,19 +96,13 @@ export function planRelease(chance: Prng, { builds, bug }: SeedOptions): Release
   throw new Error(`this mode runs beside ${versions}, not ${wanted.version}`)
 }
 
-function planBuilds(
-  chance: Prng,
-  nodes: number,
-  { builds, bug }: SeedOptions,
-): Build[] | undefined {
+function planBuilds(chance: Prng, nodes: number, { builds, bug }: SeedOptions): Build[] | undefined {
   const wanted = bug === undefined ? builds : (bug.builds ?? 'one')
   const isMixed = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
   if (nodes === 1 || !isMixed) return undefined
   const released = chance.between(1, nodes)
   const first = chance.below(nodes)
-  return Array.from({ length: nodes }, (_, i) =>
-    (first + i) % nodes < released ? 'released' : 'today',
-  )
+  return Array.from({ length: nodes }, (_, i) => ((first + i) % nodes < released ? 'released' : 'today'))
 }
 
 /** Few enough that the cluster serves most of the time: a fault that finds no work in progress tests nothing. */
@@ -131,8 +113,7 @@ function planFaults(
   only: readonly SomeFaultName[] | undefined,
 ): Pick<WorkloadPlan, 'faults' | 'aimed'> {
   const names: readonly AimedFault['name'][] =
-    only ??
-    (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
+    only ?? (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
   const atMs = (): number => chance.between(150, TIMELINE_MS - 400)
   const aimed = Array.from({ length: chance.between(2, 5) }, (_, i) => ({
     ...{ index: AIMED_FROM + i, name: chance.pick(names), atMs: atMs() },

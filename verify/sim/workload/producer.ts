@@ -79,12 +79,7 @@ export class TransactionalProducer {
   }
 
   /** False: the transaction must be aborted. */
-  async sendOffset(
-    group: string,
-    place: Place,
-    offset: number,
-    metadata: string,
-  ): Promise<boolean> {
+  async sendOffset(group: string, place: Place, offset: number, metadata: string): Promise<boolean> {
     const { transactionalId, version } = this.#options
     const common = { transactionalId, groupId: group, ...this.#identity }
     if (version === 1) {
@@ -95,9 +90,7 @@ export class TransactionalProducer {
       if (added.outcome !== 'NONE') return false
       this.#added.add(group)
     }
-    const partitions = [
-      { partitionIndex: place.partition, committedOffset: offset, committedMetadata: metadata },
-    ]
+    const partitions = [{ partitionIndex: place.partition, committedOffset: offset, committedMetadata: metadata }]
     const { outcome, wasUnanswered } = await this.#retry(txnOffsetCommit, {
       ...{ to: { group }, version: version === 2 ? 5 : 3, moment: 'offsets' },
       body: { ...common, memberId: '', topics: [{ name: place.topic, partitions }] },
@@ -149,8 +142,7 @@ export class TransactionalProducer {
         v3AndBelowProducerEpoch: this.#identity.producerEpoch,
         v3AndBelowTopics: [{ name: place.topic, partitions: [place.partition] }],
       },
-      errorOf: (response) =>
-        response.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode,
+      errorOf: (response) => response.resultsByTopicV3AndBelow[0]!.resultsByPartition[0]!.partitionErrorCode,
     })
     if (outcome === 'NONE') this.#added.add(nameOf(place))
     return outcome === 'NONE'
@@ -205,8 +197,7 @@ export class TransactionalProducer {
 }
 
 function expectRefusal(api: string, outcome: Outcome): void {
-  if (!FENCED.has(outcome) && !ABORTABLE.has(outcome))
-    throw new Error(`${api}: unexpected ${outcome}`)
+  if (!FENCED.has(outcome) && !ABORTABLE.has(outcome)) throw new Error(`${api}: unexpected ${outcome}`)
 }
 
 /** The values are padded, so that segments fill within a seed. */

@@ -56,11 +56,7 @@ export function parseBatches(bytes: Uint8Array): Batch[] {
     const { key, value } = records[0] ?? {}
     if (!key || !value) return { ...batch, entries: [] }
     const outcome = header.int16At(key, 2) === 1 ? 'commit' : 'abort'
-    return {
-      ...batch,
-      entries: [],
-      marker: { outcome, coordinatorEpoch: header.int32At(value, 2) },
-    }
+    return { ...batch, entries: [], marker: { outcome, coordinatorEpoch: header.int32At(value, 2) } }
   })
 }
 
@@ -77,9 +73,7 @@ export async function fetchOnce(
   place: Place,
   { from, isolation, maxBytes = 1 << 20, maxWaitMs = 0 }: FetchOptions,
 ): Promise<Fetched | 'trimmed' | undefined> {
-  const partitions = [
-    { partition: place.partition, fetchOffset: from, partitionMaxBytes: maxBytes },
-  ]
+  const partitions = [{ partition: place.partition, fetchOffset: from, partitionMaxBytes: maxBytes }]
   const { outcome, isRetriable, response } = await client.call(fetch, {
     ...{ to: place, version: 12 },
     body: {
@@ -95,9 +89,7 @@ export async function fetchOnce(
   const batches = parseBatches(data.records ?? new Uint8Array(0))
   return {
     batches,
-    entries: withoutAborted(batches, data.abortedTransactions ?? []).filter(
-      ({ offset }) => offset >= from,
-    ),
+    entries: withoutAborted(batches, data.abortedTransactions ?? []).filter(({ offset }) => offset >= from),
     nextOffset: Math.max(from, batches.at(-1)?.nextOffset ?? from),
     highWatermark: data.highWatermark,
     lastStableOffset: data.lastStableOffset,
@@ -112,19 +104,14 @@ function withoutAborted(
   const ahead = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
   const hidden = new Set<number | bigint>()
   return batches.flatMap(({ nextOffset, producerId, isTransactional, marker, entries }) => {
-    while (ahead.length > 0 && ahead[0]!.firstOffset < nextOffset)
-      hidden.add(ahead.shift()!.producerId)
+    while (ahead.length > 0 && ahead[0]!.firstOffset < nextOffset) hidden.add(ahead.shift()!.producerId)
     if (marker?.outcome === 'abort') hidden.delete(producerId)
     return isTransactional && hidden.has(producerId) ? [] : entries
   })
 }
 
 /** Retries until it has the log start offset, the last stable offset or the high watermark. */
-export async function offsetOf(
-  client: Client,
-  place: Place,
-  which: 'start' | 'stable' | 'end',
-): Promise<number> {
+export async function offsetOf(client: Client, place: Place, which: 'start' | 'stable' | 'end'): Promise<number> {
   const partitions = [{ partitionIndex: place.partition, timestamp: which === 'start' ? -2 : -1 }]
   const { topics } = await client.insist(listOffsets, {
     ...{ to: place, version: 6 },

@@ -60,11 +60,7 @@ export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Pro
   const { machines, faults } = world.rig
   return {
     ...{ seed, problems: world.problems, coverage: world.coverage, virtualMs: simulation.nowMs },
-    ...{
-      operations: world.requests,
-      acknowledged: world.acknowledged,
-      faults: faults.struck.length,
-    },
+    ...{ operations: world.requests, acknowledged: world.acknowledged, faults: faults.struck.length },
     planned: [...plan.faults, ...plan.aimed],
     story: [...world.story, ...faults.struck.map((fault) => `fault: ${fault}`)],
     starts: machines.reduce((sum, { starts }) => sum + starts, 0),

@@ -83,11 +83,7 @@ export class WorkloadWorld {
    * Runs `main` on a host of its own; an error that it throws is a finding. Faults strike the client only if it has `onCrash`, which is
    * called some time after it was killed.
    */
-  spawn(
-    role: string,
-    main: (client: Client) => Promise<void>,
-    onCrash?: () => void,
-  ): Promise<void> {
+  spawn(role: string, main: (client: Client) => Promise<void>, onCrash?: () => void): Promise<void> {
     const client = new Client(this, `${role}.${++this.#serial}`)
     if (onCrash !== undefined) this.#exposed.set(client.name, onCrash)
     return main(client)

@@ -18,30 +18,21 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
     if (topic !== undefined && !shows(topic)) {
       throw notAllowed(AclOperation.describe, AclResource.topic, topic)
     }
-    return {
-      ...status,
-      page: await pageOf(admin, timers, { topic, limit, shows, after: afterOf(query.after) }),
-    }
+    return { ...status, page: await pageOf(admin, timers, { topic, limit, shows, after: afterOf(query.after) }) }
   },
 
   transferLeader: async ({ body: { topic, partition, to } }, { admin }) =>
     valueOf(await admin.transferLeader({ topic, partition, ...(to === undefined ? {} : { to }) })),
 
-  drain: async ({ body: { node, undo } }, { admin }) =>
-    valueOf(await (undo ? admin.undrain(node) : admin.drain(node))),
+  drain: async ({ body: { node, undo } }, { admin }) => valueOf(await (undo ? admin.undrain(node) : admin.drain(node))),
 
   upgrade: async ({ body: { dryRun } }, { admin }) => valueOf(await admin.upgrade({ dryRun })),
 
   metadataCopy: ({ query: { after, secrets } }, { admin }, _may, { who }) => {
     if (secrets && who.by === 'nothing' && who.ways.length > 0) {
-      throw new ApiError(
-        'UNAUTHORIZED',
-        'secrets require authentication: log in, or send the token of http.token.file',
-      )
+      throw new ApiError('UNAUTHORIZED', 'secrets require authentication: log in, or send the token of http.token.file')
     }
-    const { clusterId, offset, open, secret, deletedTopics } = valueOf(
-      admin.metadataCopy({ secrets }),
-    )
+    const { clusterId, offset, open, secret, deletedTopics } = valueOf(admin.metadataCopy({ secrets }))
     if (offset === after) return { clusterId, offset, metadata: null }
     return {
       clusterId,
@@ -56,10 +47,7 @@ export const clusterHandlers: Handlers<typeof clusterOperations> = {
     const all = known(await losses.losses())
     // Who may accept a loss must see all of it, as ElectLeaders names every partition.
     if (may(AclOperation.alter, AclResource.cluster, CLUSTER_NAME)) return all
-    return {
-      ...all,
-      partitions: all.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)),
-    }
+    return { ...all, partitions: all.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)) }
   },
   acceptLoss: async ({ body }, { losses }) => known(await losses.acceptLoss(body)),
 }
@@ -75,10 +63,7 @@ function afterOf(text: string | undefined): PageRequest['after'] {
   if (text === undefined) return undefined
   const match = /^([^/]+)\/(\d{1,9})$/.exec(text)
   if (match === null) {
-    throw new ApiError(
-      'BAD_REQUEST',
-      '"after" must be topic/partition, as in "next" of the previous page',
-    )
+    throw new ApiError('BAD_REQUEST', '"after" must be topic/partition, as in "next" of the previous page')
   }
   return { topic: match[1] ?? '', partition: Number(match[2]) }
 }

@@ -53,8 +53,7 @@ function changesOf(body: {
   const twice = unset.find((name) => Object.hasOwn(set, name))
   if (twice !== undefined) throw new ApiError('BAD_REQUEST', `${twice} is both set and unset`)
   const changes = [...Object.entries(set), ...unset.map((name) => [name, null] as const)]
-  if (changes.length === 0)
-    throw new ApiError('BAD_REQUEST', 'give at least one config in "set" or "unset"')
+  if (changes.length === 0) throw new ApiError('BAD_REQUEST', 'give at least one config in "set" or "unset"')
   return Object.fromEntries(changes)
 }
 
@@ -76,10 +75,7 @@ function addressOf({ admin, kafka }: Here, node: number) {
   const { nodes } = admin.view()
   if (!nodes.some(({ nodeId }) => nodeId === node)) {
     const ids = nodes.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)
-    throw new ApiError(
-      'UNKNOWN_NODE',
-      `there is no node ${node}; the cluster has ${ids.join(', ')}`,
-    )
+    throw new ApiError('UNKNOWN_NODE', `there is no node ${node}; the cluster has ${ids.join(', ')}`)
   }
   const address = kafka.addressOf(node)
   if (address === undefined) throw new ApiError('UNREACHABLE', `node ${node} is down`)
@@ -99,9 +95,7 @@ async function describe(connection: BrokerConnection, resource: ConfigResource):
     resources: [{ resourceType, resourceName: name, configurationKeys: null }],
     includeDocumentation: true,
   }))
-  const defaults = new Map(
-    Object.entries(table).map(([key, { defaultText }]) => [key, defaultText]),
-  )
+  const defaults = new Map(Object.entries(table).map(([key, { defaultText }]) => [key, defaultText]))
   return {
     configs: answer.results
       .flatMap(({ errorCode, errorMessage, configs }) => {

@@ -43,14 +43,9 @@ export const groupHandlers: Handlers<Operations> = {
     return untilComplete(here, async () => {
       const list = await listGroupsOf(here)
       const { complete } = list
-      if (topic !== undefined)
-        return readersOf(here, describable(list.coordinators, may), { complete, may }, query)
+      if (topic !== undefined) return readersOf(here, describable(list.coordinators, may), { complete, may }, query)
       const coordinators = known(list.coordinators, may)
-      const { items, next, total } = await pageOfNames(
-        new Turns(here.timers),
-        coordinators.keys(),
-        query,
-      )
+      const { items, next, total } = await pageOfNames(new Turns(here.timers), coordinators.keys(), query)
       const rows = await summariesOf(here, items, coordinators, { may })
       return { groups: rows.groups, next, total, complete: complete && rows.complete }
     })
@@ -68,10 +63,7 @@ export const groupHandlers: Handlers<Operations> = {
     const coordinator = new Coordinator(cluster, id)
     const group = await describedOrNone(here, id, coordinator)
     if (group !== undefined && group.members.length > 0) {
-      throw new ApiError(
-        'NON_EMPTY_GROUP',
-        `group ${id} has members; stop its consumers before resetting its offsets`,
-      )
+      throw new ApiError('NON_EMPTY_GROUP', `group ${id} has members; stop its consumers before resetting its offsets`)
     }
     const { topic, dryRun } = body
     const partitions = partitionsOf(body)
@@ -93,13 +85,7 @@ export const groupHandlers: Handlers<Operations> = {
       if (isShare) await resetShareOffsets(cluster, id, some)
       else await commitOffsets(coordinator, id, some, NO_MEMBER, timeoutMs)
     }
-    return {
-      offsets: targets.map(({ offset, ...at }) => ({
-        ...at,
-        from: before.get(keyOf(at)) ?? null,
-        to: offset,
-      })),
-    }
+    return { offsets: targets.map(({ offset, ...at }) => ({ ...at, from: before.get(keyOf(at)) ?? null, to: offset })) }
   },
 }
 
@@ -110,10 +96,7 @@ function known(coordinators: ReadonlyMap<string, number>, may: May): ReadonlyMap
   return describable(coordinators, may)
 }
 
-function describable(
-  coordinators: ReadonlyMap<string, number>,
-  may: May,
-): ReadonlyMap<string, number> {
+function describable(coordinators: ReadonlyMap<string, number>, may: May): ReadonlyMap<string, number> {
   return new Map([...coordinators].filter(([id]) => mayDescribeGroup(may, id)))
 }
 
@@ -204,10 +187,7 @@ function partitionsOf({ to, partitions }: Reset): readonly number[] | undefined 
   if (typeof to !== 'object' || !('offsets' in to)) return partitions
   const named = to.offsets.map(({ partition }) => partition)
   if (partitions === undefined && new Set(named).size === named.length) return named
-  throw new ApiError(
-    'BAD_REQUEST',
-    'name each partition once in "to.offsets", and omit "partitions"',
-  )
+  throw new ApiError('BAD_REQUEST', 'name each partition once in "to.offsets", and omit "partitions"')
 }
 
 async function targetsOf(
@@ -217,10 +197,7 @@ async function targetsOf(
 ): Promise<(TopicPartition & { readonly offset: number })[]> {
   const timeMs = typeof to === 'object' && 'time' in to ? timeOf(to.time, 'to.time') : undefined
   const [extents, atTime] = await untilAllTold(here, partitions.length, () =>
-    Promise.all([
-      extentsOf(here, partitions),
-      timeMs === undefined ? undefined : offsetsAt(here, partitions, timeMs),
-    ]),
+    Promise.all([extentsOf(here, partitions), timeMs === undefined ? undefined : offsetsAt(here, partitions, timeMs)]),
   )
   const listed = typeof to === 'object' && 'offsets' in to ? to.offsets : []
   const offsets = new Map(listed.map(({ partition, offset }) => [partition, offset]))

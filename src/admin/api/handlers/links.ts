@@ -19,13 +19,8 @@ export const linkHandlers: Handlers<typeof linkOperations> = {
       topics.push({ ...status, problems: status.problems.slice(0, LINK_PROBLEMS_MAX) })
       await turns.take(status.partitions)
     }
-    const problems = visibleProblems(links.problems(), may).map((one) => ({
-      ...one,
-      names: [...one.names],
-    }))
-    const sources = new Set(
-      topics.flatMap((one) => (one.state === 'promoted' ? [] : one.sourceClusterId)),
-    )
+    const problems = visibleProblems(links.problems(), may).map((one) => ({ ...one, names: [...one.names] }))
+    const sources = new Set(topics.flatMap((one) => (one.state === 'promoted' ? [] : one.sourceClusterId)))
     const unreportedSources = [...sources].filter((id) => !links.hasReport(id))
     return { topics, next, total, problems, unreportedSources }
   },

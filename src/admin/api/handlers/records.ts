@@ -44,8 +44,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const { ranges, result, decoded } = await withScanSlot(here, async () => {
       meter.beginFetch()
       const found = await rangesOf(here, partitions, { query, start })
-      const ranges =
-        start.kind === 'latest' ? await widenedToHold(here, topic, found, start.count) : found
+      const ranges = start.kind === 'latest' ? await widenedToHold(here, topic, found, start.count) : found
       const result = await scanRecords(here, {
         topic,
         partitions: ranges,
@@ -87,12 +86,7 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
       ...content,
     })
     const { offset, timestampMs } = produced
-    return {
-      partition: produced.partition,
-      offset,
-      timestampMs,
-      ...(warnings.length > 0 && { warnings }),
-    }
+    return { partition: produced.partition, offset, timestampMs, ...(warnings.length > 0 && { warnings }) }
   },
 }
 
@@ -100,27 +94,18 @@ type Start =
   | { readonly kind: 'offset'; readonly offset: number }
   | { readonly kind: 'time'; readonly timeMs: number }
   | { readonly kind: 'from'; readonly offsets: ReadonlyMap<number, number> }
-  | {
-      readonly kind: 'latest'
-      readonly count: number
-      readonly offsets?: ReadonlyMap<number, number>
-    }
+  | { readonly kind: 'latest'; readonly count: number; readonly offsets?: ReadonlyMap<number, number> }
 
 function startOf({ offset, time, from, latest, limit, before, partition }: Query): Start {
   const count = Math.min(latest ?? limit ?? RECORDS_DEFAULT, limit ?? Infinity)
-  const given = Object.entries({ offset, time, from, latest }).filter(
-    ([, one]) => one !== undefined,
-  )
+  const given = Object.entries({ offset, time, from, latest }).filter(([, one]) => one !== undefined)
   if (given.length > 1) {
     const names = given.map(([name]) => name).join(' and ')
     throw new ApiError('BAD_REQUEST', `${names} exclude each other: give one of them`)
   }
   if (before !== undefined) {
     if ([offset, time, from, partition].some((one) => one !== undefined)) {
-      throw new ApiError(
-        'BAD_REQUEST',
-        '"before" cannot be combined with "offset", "time", "from" or "partition"',
-      )
+      throw new ApiError('BAD_REQUEST', '"before" cannot be combined with "offset", "time", "from" or "partition"')
     }
     return { kind: 'latest', count, offsets: parseOffsets(before) }
   }
@@ -154,9 +139,7 @@ async function rangesOf(
   const [extents, begins, ends] = await untilAllTold(here, partitions.length, () =>
     Promise.all([
       extentsOf(here, partitions, query.isolation),
-      start.kind === 'time'
-        ? offsetsAt(here, partitions, start.timeMs, query.isolation)
-        : undefined,
+      start.kind === 'time' ? offsetsAt(here, partitions, start.timeMs, query.isolation) : undefined,
       untilMs === undefined ? undefined : offsetsAt(here, partitions, untilMs, query.isolation),
     ]),
   )

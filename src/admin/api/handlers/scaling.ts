@@ -31,9 +31,7 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
   },
 
   balance: async ({ body: { limit } }, here, may) => {
-    const plan = await withScanSlot(here, () =>
-      here.admin.scaling.balance({ execute: true, ...naming(may) }),
-    )
+    const plan = await withScanSlot(here, () => here.admin.scaling.balance({ execute: true, ...naming(may) }))
     return listed(valueOf(plan), may, limit)
   },
 
@@ -44,17 +42,14 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
 
   removeNode: async ({ body: { node, machine, undo } }, { admin: { scaling } }, may) => {
     const options = { machine, ...naming(may) }
-    return valueOf(
-      await (undo ? scaling.keepNode(node, options) : scaling.removeNode(node, options)),
-    )
+    return valueOf(await (undo ? scaling.keepNode(node, options) : scaling.removeNode(node, options)))
   },
 }
 
 const naming = (may: May): NamingOptions => ({ mayName: (topic) => mayDescribeTopic(may, topic) })
 
 function denials(may: May): Pick<BalanceReport, 'deniedOperations'> {
-  const lacks = (operation: AclOperation): boolean =>
-    !may(operation, AclResource.cluster, CLUSTER_NAME)
+  const lacks = (operation: AclOperation): boolean => !may(operation, AclResource.cluster, CLUSTER_NAME)
   const deniedOperations = [
     ...(lacks(AclOperation.alter) ? (['Alter'] as const) : []),
     ...(lacks(AclOperation.alterConfigs) ? (['AlterConfigs'] as const) : []),

@@ -53,9 +53,7 @@ export const securityHandlers: Handlers<Operations> = {
     await removeUser(here.kafka.cluster, name)
   },
 
-  acls: async (_input, { kafka }) => ({
-    acls: (await findAccessRules(kafka.cluster, EVERY_RULE)).map(aclJson),
-  }),
+  acls: async (_input, { kafka }) => ({ acls: (await findAccessRules(kafka.cluster, EVERY_RULE)).map(aclJson) }),
 
   createAcl: async ({ body }, { kafka }) => {
     const binding = bindingOf(body.acl)

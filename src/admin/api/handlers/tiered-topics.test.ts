@@ -21,10 +21,7 @@ let kafka: Cluster
 let here: Here
 
 before(async () => {
-  rig = await openRig({
-    configs: { 'chronik.object.store': 'file:///objects' },
-    advertisedHost: '127.0.0.1',
-  })
+  rig = await openRig({ configs: { 'chronik.object.store': 'file:///objects' }, advertisedHost: '127.0.0.1' })
   const { env, controller, broker } = rig
   const { port } = controller.image.brokers.get('1')!.listeners[0]!
   const address = { host: '127.0.0.1', port }

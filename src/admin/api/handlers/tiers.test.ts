@@ -13,13 +13,7 @@ test('a store that does not answer is not taken for a node that does not', async
   const { promise: asked, reject } = Promise.withResolvers<never>()
   const here = { timers: time.timers, cleaner: { check: () => asked } }
   const input = { params: {}, query: undefined, body: { remove: false } }
-  const answer = tierHandlers.checkTiers(
-    input,
-    here as unknown as Here,
-    () => true,
-    {} as Visit,
-    {} as never,
-  )
+  const answer = tierHandlers.checkTiers(input, here as unknown as Here, () => true, {} as Visit, {} as never)
   const refused = assert.rejects(Promise.resolve(answer), {
     code: 'UNREACHABLE',
     message: /the object store does not respond/,

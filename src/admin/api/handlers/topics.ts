@@ -1,20 +1,10 @@
 // Topics: what the node knows of them, what the leaders of their partitions tell, and changes through the Kafka protocol.
 
-import {
-  createTopic,
-  deleteRecordsBefore,
-  deleteTopic,
-  growTopic,
-} from '../../../client/admin-topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../../client/admin-topics.ts'
 import { keyOf } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'
-import {
-  isOffline,
-  isUnderReplicated,
-  type PartitionView,
-  type TierView,
-} from '../../cluster-admin.ts'
+import { isOffline, isUnderReplicated, type PartitionView, type TierView } from '../../cluster-admin.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
 import { notAllowed } from '../access.ts'
@@ -101,9 +91,7 @@ export const topicHandlers: Handlers<typeof topicOperations> = {
 
   deleteRecords: async ({ params: { name }, body: { partition, before } }, here) => {
     checkPartitions(here, name, [partition])
-    const [done] = await deleteRecordsBefore(here.kafka.cluster, [
-      { topic: name, partition, offset: before },
-    ])
+    const [done] = await deleteRecordsBefore(here.kafka.cluster, [{ topic: name, partition, offset: before }])
     if (done === undefined) throw new Error('the response lacks the requested partition')
     return { partition, logStart: done.logStart }
   },
@@ -197,12 +185,7 @@ interface Described {
 }
 
 /** Undefined: it was deleted meanwhile. */
-async function describe(
-  { admin }: Here,
-  turns: Turns,
-  name: string,
-  told: Told,
-): Promise<Described | undefined> {
+async function describe({ admin }: Here, turns: Turns, name: string, told: Told): Promise<Described | undefined> {
   const topic = admin.topic(name)
   if (topic === undefined) return undefined
   const partitions: PartitionDetail[] = []
@@ -220,17 +203,14 @@ async function describe(
     bytes = bytes === null || partition.bytes === null ? null : bytes + partition.bytes
     const { logStart, highWatermark } = partition
     records =
-      records === null || logStart === null || highWatermark === null
-        ? null
-        : records + highWatermark - logStart
+      records === null || logStart === null || highWatermark === null ? null : records + highWatermark - logStart
   }
   const row = {
     name,
     id: topic.id,
     internal: topic.internal,
     partitions: partitions.length,
-    replicationFactor:
-      (partitions[0]?.reassignment?.target ?? partitions[0]?.replicas)?.length ?? 0,
+    replicationFactor: (partitions[0]?.reassignment?.target ?? partitions[0]?.replicas)?.length ?? 0,
     bytes,
     records,
     tieredBytes,

@@ -40,11 +40,10 @@ export const transactionHandlers: Handlers<Operations> = {
           stateFilters: query.all ? [] : UNFINISHED_STATES,
           durationFilter: query.olderThanMs ?? -1,
         })
-        const { items, next, total } = await pageOfNames(
-          new Turns(here.timers),
-          coordinators.keys(),
-          { ...query, isVisible: (id) => mayDescribeTransaction(may, id) },
-        )
+        const { items, next, total } = await pageOfNames(new Turns(here.timers), coordinators.keys(), {
+          ...query,
+          isVisible: (id) => mayDescribeTransaction(may, id),
+        })
         const described = await describeTransactionalIds(here, items, coordinators)
         const transactions = described.found.map((one) => rowOf(here, one, may))
         return { transactions, next, total, complete: complete && described.complete }
@@ -53,9 +52,7 @@ export const transactionHandlers: Handlers<Operations> = {
 
   transaction: async ({ params: { transactionalId } }, here, may) => {
     const found = await existing(here, transactionalId)
-    const partitions = found.partitions
-      .filter(({ topic }) => mayDescribeTopic(may, topic))
-      .toSorted(byPlace)
+    const partitions = found.partitions.filter(({ topic }) => mayDescribeTopic(may, topic)).toSorted(byPlace)
     const ends = await stableEnds(here, partitions)
     const holders = await transactionHoldersOf(here, mostHeldBack(ends.values()))
     const partitionsDetail = partitions.map((at) => {

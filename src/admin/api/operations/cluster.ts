@@ -38,10 +38,7 @@ export const partition = z.strictObject({
     'The high watermark; null if the responding node holds no replica of the partition.',
     z.nullable(whole()),
   ),
-  logEnd: about(
-    'The log end offset of the replica that reported the high watermark.',
-    z.nullable(whole()),
-  ),
+  logEnd: about('The log end offset of the replica that reported the high watermark.', z.nullable(whole())),
 })
 
 const node = named(
@@ -53,27 +50,18 @@ const node = named(
       'The machine of the node, named by the node id of its first shard; absent if no node of the cluster is a shard.',
       z.optional(z.string()),
     ),
-    up: about(
-      'Whether the responding node has heard from this node within the election timeout.',
-      z.boolean(),
-    ),
+    up: about('Whether the responding node has heard from this node within the election timeout.', z.boolean()),
     bootId: about('Identifies the running process; null if unknown.', z.nullable(z.string())),
     version: about(
       'The Chronik version; null if the version is unknown, or if the node runs 0.1, which does not report its version.',
       z.optional(z.nullable(z.string())),
     ),
-    draining: about(
-      'Whether the node is being drained, so that partition leadership moves away from it.',
-      z.boolean(),
-    ),
+    draining: about('Whether the node is being drained, so that partition leadership moves away from it.', z.boolean()),
     role: about(
       'Whether the node votes on the metadata or only follows it; absent from versions in which every node is a voter.',
       z.optional(z.enum(['voter', 'learner'])),
     ),
-    leaving: about(
-      'True while the node is being removed; otherwise absent.',
-      z.optional(z.boolean()),
-    ),
+    leaving: about('True while the node is being removed; otherwise absent.', z.optional(z.boolean())),
     encrypted: about(
       'Whether all traffic between this node and the responding node uses TLS; absent for the responding node itself, and ' +
         'if the two are not connected.',
@@ -83,10 +71,7 @@ const node = named(
       'A human-readable reason why the responding node cannot reach this node; absent if this node is reachable or is the responding node.',
       z.optional(z.string()),
     ),
-    kafka: about(
-      'Addresses for Kafka clients, by listener name.',
-      z.record(z.string(), z.string()),
-    ),
+    kafka: about('Addresses for Kafka clients, by listener name.', z.record(z.string(), z.string())),
     raft: z.nullable(z.string()),
     http: z.nullable(z.string()),
     leaders: about('The number of partitions that the node leads.', whole()),
@@ -111,10 +96,7 @@ const clusterStatus = {
     'The feature level: the version of the storage and wire formats. The feature level is raised after all nodes have been upgraded.',
     z.optional(
       z.strictObject({
-        inForce: about(
-          'The active feature level; nodes write no format of a higher level.',
-          whole(),
-        ),
+        inForce: about('The active feature level; nodes write no format of a higher level.', whole()),
         known: about('The highest feature level that the responding node supports.', whole()),
       }),
     ),
@@ -125,10 +107,7 @@ const clusterStatus = {
     z.optional(
       z.strictObject({
         replicas: whole(),
-        stuck: about(
-          'How many of the replicas that may have lost data cannot recover automatically.',
-          whole(),
-        ),
+        stuck: about('How many of the replicas that may have lost data cannot recover automatically.', whole()),
       }),
     ),
   ),
@@ -141,15 +120,9 @@ const clusterStatus = {
     ),
     underMinInSync: about('Partitions whose ISR is too small for `acks=all`.', whole()),
     offline: about('Partitions without a leader, which serve neither reads nor writes.', whole()),
-    reassigning: about(
-      'Partitions that are being reassigned; absent if there are none.',
-      z.optional(whole()),
-    ),
+    reassigning: about('Partitions that are being reassigned; absent if there are none.', z.optional(whole())),
   }),
-  spareNodes: about(
-    'How many more nodes, whichever they are, can fail while every partition stays writable.',
-    whole(),
-  ),
+  spareNodes: about('How many more nodes, whichever they are, can fail while every partition stays writable.', whole()),
 }
 
 const partitionName = { topic: text(), partition: index() }
@@ -167,8 +140,7 @@ export const clusterOperations = {
     needs: { request: AclOperation.describe },
     subject: 'Cluster',
     summary: 'Describes the cluster',
-    details:
-      'With `partitions=true`, the response also holds a page of partitions, sorted by topic name.',
+    details: 'With `partitions=true`, the response also holds a page of partitions, sorted by topic name.',
     query: z.strictObject({
       partitions: about('Whether partitions are listed.', z._default(z.boolean(), false)),
       topic: about('Lists only the partitions of this topic.', z.optional(text())),
@@ -179,10 +151,7 @@ export const clusterOperations = {
       z.strictObject({
         ...clusterStatus,
         page: z.optional(
-          z.strictObject({
-            partitions: z.array(z.extend(partition, { topic: z.string() })),
-            next: next(),
-          }),
+          z.strictObject({ partitions: z.array(z.extend(partition, { topic: z.string() })), next: next() }),
         ),
       }),
     ),
@@ -195,8 +164,7 @@ export const clusterOperations = {
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Transfers the leadership of a partition',
-    details:
-      'The node responds when the new leader has taken over, or when the transfer is known to have failed.',
+    details: 'The node responds when the new leader has taken over, or when the transfer is known to have failed.',
     body: z.strictObject({
       topic: text(),
       partition: index(),
@@ -232,9 +200,7 @@ export const clusterOperations = {
       node: index(),
       undo: about('Lets the node lead partitions again.', z._default(z.boolean(), false)),
     }),
-    answer: z.strictObject({
-      leaderships: about('How many partitions the node leads at the moment.', whole()),
-    }),
+    answer: z.strictObject({ leaderships: about('How many partitions the node leads at the moment.', whole()) }),
     errors: ['UNKNOWN_NODE', 'TARGET_UNFIT', 'NOT_LEADER', 'NO_LEADER', 'TIMED_OUT'],
   },
   upgrade: {
@@ -250,17 +216,11 @@ export const clusterOperations = {
       'nobody requests it, the feature level is raised automatically when `chronik.upgrade.delay.ms` has passed since the ' +
       'last node was upgraded.',
     body: z.strictObject({
-      dryRun: about(
-        'Only checks whether the feature level can be raised.',
-        z._default(z.boolean(), false),
-      ),
+      dryRun: about('Only checks whether the feature level can be raised.', z._default(z.boolean(), false)),
     }),
     answer: z.strictObject({
       before: about('The previous feature level.', whole()),
-      level: about(
-        'The new feature level; in a dry run, the level that the cluster could be raised to.',
-        whole(),
-      ),
+      level: about('The new feature level; in a dry run, the level that the cluster could be raised to.', whole()),
     }),
     errors: ['UPGRADE_BLOCKED', 'NO_LEADER', 'TIMED_OUT'],
   },
@@ -285,10 +245,7 @@ export const clusterOperations = {
     answer: z.strictObject({
       clusterId: z.string(),
       offset: about('The metadata offset, which increases with every metadata change.', whole()),
-      metadata: about(
-        'The metadata snapshot in base64; null if the metadata has not changed.',
-        z.nullable(z.string()),
-      ),
+      metadata: about('The metadata snapshot in base64; null if the metadata has not changed.', z.nullable(z.string())),
       secrets: z.optional(z.string()),
       deletedTopics: about(
         'The ids of the last 10,000 topics that were deleted since this node started. Sent with the snapshot.',
@@ -359,10 +316,7 @@ export const clusterOperations = {
       partitions: z.array(
         z.strictObject({
           ...partitionName,
-          epoch: about(
-            'The next leader epoch of the partition will be higher than this value.',
-            z.int(),
-          ),
+          epoch: about('The next leader epoch of the partition will be higher than this value.', z.int()),
         }),
       ),
       refused: about(

@@ -10,10 +10,7 @@ const configEntry = named(
   z.strictObject({
     name: z.string(),
     value: about('The value of the config; null if the value is a secret.', z.nullable(z.string())),
-    default: about(
-      'The value that applies if the config is not set anywhere.',
-      z.nullable(z.string()),
-    ),
+    default: about('The value that applies if the config is not set anywhere.', z.nullable(z.string())),
     source: about(
       'Where the value comes from: the default, the static config of the node, a dynamic change, or an override for the topic or group.',
       z.enum(['default', 'static', 'dynamic', 'topic', 'group']),
@@ -21,20 +18,14 @@ const configEntry = named(
     readOnly: about('Whether the config can be set only at startup.', z.boolean()),
     type: z.enum(['boolean', 'int', 'long', 'double', 'string', 'list']),
     documentation: z.string(),
-    unit: about(
-      'Absent if the config has no unit.',
-      z.optional(z.enum(['ms', 's', 'min', 'h', 'bytes'])),
-    ),
+    unit: about('Absent if the config has no unit.', z.optional(z.enum(['ms', 's', 'min', 'h', 'bytes']))),
   }),
 )
 
 const configs = z.strictObject({ configs: z.array(configEntry) })
 
 const changes = {
-  set: about(
-    'The configs to set, as a map from config name to new value.',
-    z.optional(z.record(text(), z.string())),
-  ),
+  set: about('The configs to set, as a map from config name to new value.', z.optional(z.record(text(), z.string()))),
   unset: about('Names of configs whose override is removed.', z.optional(z.array(text()))),
 }
 
@@ -70,8 +61,7 @@ export const configOperations = {
     needs: { named: { group: AclOperation.describeConfigs } },
     subject: 'Configuration',
     summary: 'Describes the effective configs of a group',
-    details:
-      'Configs belong to the group id, so the group need not exist. They have no effect on a classic group.',
+    details: 'Configs belong to the group id, so the group need not exist. They have no effect on a classic group.',
     answer: configs,
   },
   changeGroupConfigs: {

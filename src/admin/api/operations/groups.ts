@@ -46,10 +46,7 @@ const groupRow = {
     z.enum(['classic', 'consumer', 'share']),
   ),
   state: z.enum(GROUP_STATES),
-  protocol: about(
-    'The partition assignment strategy; empty if a classic group has no members.',
-    z.string(),
-  ),
+  protocol: about('The partition assignment strategy; empty if a classic group has no members.', z.string()),
   members: whole(),
   coordinator: about('The node id of the group coordinator.', z.nullable(index())),
   lag: about(
@@ -102,14 +99,8 @@ const groupDetail = named(
             'The committed offset, or the start offset of a share group; null if there is none.',
             z.nullable(whole()),
           ),
-          end: about(
-            'The high watermark; null if the leader did not respond.',
-            z.nullable(whole()),
-          ),
-          lag: about(
-            'Null without a committed offset, or if the leader did not respond.',
-            z.nullable(whole()),
-          ),
+          end: about('The high watermark; null if the leader did not respond.', z.nullable(whole())),
+          lag: about('Null without a committed offset, or if the leader did not respond.', z.nullable(whole())),
           metadata: z.nullable(z.string()),
           member: about(
             'The member that the partition is assigned to; null in a share group, whose members share partitions.',
@@ -130,11 +121,7 @@ export const groupOperations = {
     path: '/groups',
     quota: 'request',
     needs: {
-      each: {
-        group: [AclOperation.describe],
-        cluster: [AclOperation.describe],
-        topic: [AclOperation.describe],
-      },
+      each: { group: [AclOperation.describe], cluster: [AclOperation.describe], topic: [AclOperation.describe] },
     },
     subject: 'Consumer groups',
     summary: 'Lists consumer groups and share groups, sorted by id',
@@ -165,10 +152,7 @@ export const groupOperations = {
       ),
       next: next(),
       total: about('The number of groups on all pages.', whole()),
-      complete: about(
-        'False if a coordinator is unavailable or moving, so that its groups are missing.',
-        z.boolean(),
-      ),
+      complete: about('False if a coordinator is unavailable or moving, so that its groups are missing.', z.boolean()),
     }),
   },
   group: {
@@ -214,9 +198,7 @@ export const groupOperations = {
           z.strictObject({ time: z.union([z.int(), text(40)]) }),
           z.strictObject({ offset: whole() }),
           z.strictObject({
-            offsets: z
-              .array(z.strictObject({ partition: index(), offset: whole() }))
-              .check(z.minLength(1)),
+            offsets: z.array(z.strictObject({ partition: index(), offset: whole() })).check(z.minLength(1)),
           }),
         ]),
       ),
@@ -224,19 +206,13 @@ export const groupOperations = {
         'The partitions to reset; by default all partitions, or the partitions listed in `to.offsets`.',
         z.optional(z.array(index()).check(z.minLength(1))),
       ),
-      dryRun: about(
-        'Returns the new offsets without committing them.',
-        z._default(z.boolean(), false),
-      ),
+      dryRun: about('Returns the new offsets without committing them.', z._default(z.boolean(), false)),
     }),
     answer: z.strictObject({
       offsets: z.array(
         z.strictObject({
           ...topicPartition,
-          from: about(
-            'The previous committed offset; null if there was none.',
-            z.nullable(whole()),
-          ),
+          from: about('The previous committed offset; null if there was none.', z.nullable(whole())),
           to: whole(),
         }),
       ),

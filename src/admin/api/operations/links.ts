@@ -46,10 +46,7 @@ const problemRow = named(
     ),
     message: z.string(),
     names: about('The first of the affected items.', z.array(z.string())),
-    count: about(
-      'The number of affected items; 0 if the problem concerns all of its kind.',
-      whole(),
-    ),
+    count: about('The number of affected items; 0 if the problem concerns all of its kind.', whole()),
   }),
 )
 
@@ -78,10 +75,7 @@ export const linkOperations = {
       topics: z.array(linkRow),
       next: next(),
       total: about('The number of topics on all pages.', whole()),
-      problems: about(
-        'What the link processes could not copy; the same on every page.',
-        z.array(problemRow),
-      ),
+      problems: about('What the link processes could not copy; the same on every page.', z.array(problemRow)),
       unreportedSources: about(
         "The sources of this page's topics whose problems are not known, because no link has reported them.",
         z.array(z.string()),

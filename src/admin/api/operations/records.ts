@@ -21,8 +21,7 @@ export const DECODED_CHARACTERS_MAX = 16 * MIB
 
 const time = (): z.ZodMiniString => z.string().check(z.minLength(1), z.maxLength(40))
 
-const offsets = (): z.ZodMiniString =>
-  z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
+const offsets = (): z.ZodMiniString => z.string().check(z.regex(/^\d{1,10}:\d{1,15}(,\d{1,10}:\d{1,15})*$/))
 
 const format = (description: string) => about(description, z.optional(z.enum(PRIMITIVE_FORMATS)))
 
@@ -42,10 +41,7 @@ const decoded = named(
     subject: about('A subject that has the schema.', z.optional(z.string())),
     version: z.optional(whole()),
     message: about('The full name of the Protobuf message.', z.optional(z.string())),
-    json: about(
-      'The content as JSON text, which keeps 64-bit numbers exact.',
-      z.optional(z.string()),
-    ),
+    json: about('The content as JSON text, which keeps 64-bit numbers exact.', z.optional(z.string())),
     warning: about('Why `json` may be wrong.', z.optional(z.string())),
     error: about('Why `json` is absent.', z.optional(z.string())),
   }),
@@ -93,14 +89,8 @@ export const recordOperations = {
       'from the newest records, pass the `older` value of the response as the `before` parameter.',
     ].join('\n'),
     query: z.strictObject({
-      partition: about(
-        'The partition to read; by default, all partitions are read.',
-        z.optional(index()),
-      ),
-      offset: about(
-        'Start at this offset, or at the log start offset if that is higher.',
-        z.optional(whole()),
-      ),
+      partition: about('The partition to read; by default, all partitions are read.', z.optional(index())),
+      offset: about('Start at this offset, or at the log start offset if that is higher.', z.optional(whole())),
       time: about(
         'Start at the first record with this timestamp or a later one: ISO 8601, or milliseconds since 1970.',
         z.optional(time()),
@@ -120,10 +110,7 @@ export const recordOperations = {
           'value of a response. Only the partitions listed in `before` are read.',
         z.optional(offsets()),
       ),
-      until: about(
-        'Stop before the first record with this timestamp or a later one.',
-        z.optional(time()),
-      ),
+      until: about('Stop before the first record with this timestamp or a later one.', z.optional(time())),
       isolation: about(
         'With `read_committed`, the default, each partition ends at its last stable offset, and the records of aborted ' +
           'transactions are skipped. `read_uncommitted` returns every record up to the high watermark.',
@@ -138,10 +125,7 @@ export const recordOperations = {
         'Only records whose key or value contains this text, also if JSON escapes it; case-sensitive.',
         z.optional(text(1000)),
       ),
-      headerKey: about(
-        'Only records that have a header with exactly this key.',
-        z.optional(z.string()),
-      ),
+      headerKey: about('Only records that have a header with exactly this key.', z.optional(z.string())),
       headerValue: about(
         'Only records that have a header with exactly this value; if `headerKey` is also given, the same header must match both.',
         z.optional(z.string()),
@@ -157,10 +141,7 @@ export const recordOperations = {
           '`true`, `false` or `null`. It may begin with an operator, as in `>100`; double quotes make it a plain string.',
         z.optional(z.string()),
       ),
-      jsonIn: about(
-        'Where `jsonPath` looks; by default, in the value.',
-        z.optional(z.enum(['value', 'key'])),
-      ),
+      jsonIn: about('Where `jsonPath` looks; by default, in the value.', z.optional(z.enum(['value', 'key']))),
       decode: about(
         'With `true`, a key or value that names a schema of the registry also comes as `keyDecoded` or `valueDecoded`, and the ' +
           'filters apply to its JSON. The caller needs Read on a subject that has the schema, and on the subjects that it references.',
@@ -214,10 +195,7 @@ export const recordOperations = {
             notJson: about('Text that is not a JSON object or array.', whole()),
             binary: whole(),
             encoded: about('Names a schema, and was not decoded.', whole()),
-            example: about(
-              'What the field holds in a record that did not match, shortened.',
-              z.optional(z.string()),
-            ),
+            example: about('What the field holds in a record that did not match, shortened.', z.optional(z.string())),
             similarPath: about(
               'A path that the records have, if the given one never occurred.',
               z.optional(z.string()),
@@ -239,18 +217,10 @@ export const recordOperations = {
     details:
       'The record is durable when the response arrives. A request is limited to 64 KiB; use a Kafka client for larger records.',
     body: z.strictObject({
-      partition: about(
-        'By default, the partition is chosen by the record key.',
-        z.optional(index()),
-      ),
+      partition: about('By default, the partition is chosen by the record key.', z.optional(index())),
       key: z.optional(z.nullable(z.string())),
-      value: about(
-        'A null value is a tombstone, which deletes the key in a compacted topic.',
-        z.nullable(z.string()),
-      ),
-      headers: z.optional(
-        z.array(z.strictObject({ key: z.string(), value: z.nullable(z.string()) })),
-      ),
+      value: about('A null value is a tombstone, which deletes the key in a compacted topic.', z.nullable(z.string())),
+      headers: z.optional(z.array(z.strictObject({ key: z.string(), value: z.nullable(z.string()) }))),
       base64: about(
         'The key, the value and the header values are base64 instead of text.',
         z._default(z.boolean(), false),
@@ -259,10 +229,7 @@ export const recordOperations = {
         'Encodes the value, which is JSON text, with the latest version of this subject. The caller needs Read on the subject.',
         z.optional(text(1000)),
       ),
-      valueMessage: about(
-        'The Protobuf message; by default, the first of the schema.',
-        z.optional(text(1000)),
-      ),
+      valueMessage: about('The Protobuf message; by default, the first of the schema.', z.optional(text(1000))),
       valueFormat: format(
         "Encodes the value as one of Kafka's standard serializers does. With `string`, it is written as it is.",
       ),

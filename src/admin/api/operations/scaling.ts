@@ -48,10 +48,7 @@ const progress = named(
     bytesRemaining: whole(),
     bytesPerSecond: whole(),
     secondsRemaining: about('An estimate; null while there is none.', z.nullable(whole())),
-    throttle: about(
-      '`chronik.reassignment.max.bytes.per.second`; null if there is no limit.',
-      z.nullable(whole()),
-    ),
+    throttle: about('`chronik.reassignment.max.bytes.per.second`; null if there is no limit.', z.nullable(whole())),
   }),
 )
 
@@ -73,15 +70,10 @@ const deniedOperations = () =>
 const balancePlan = named(
   'BalancePlan',
   z.strictObject({
-    partitions: about(
-      'How many partitions the plan changes; 0 if the cluster is balanced.',
-      whole(),
-    ),
+    partitions: about('How many partitions the plan changes; 0 if the cluster is balanced.', whole()),
     copies: about('How many new replicas the plan creates.', whole()),
     bytes: about('The bytes to copy.', whole()),
-    nodes: z.array(
-      z.strictObject({ nodeId: index(), rack: z.nullable(z.string()), before: load, after: load }),
-    ),
+    nodes: z.array(z.strictObject({ nodeId: index(), rack: z.nullable(z.string()), before: load, after: load })),
     moves: z.array(
       z.strictObject({
         ...move(),
@@ -109,14 +101,8 @@ const removal = named(
     metadataVoter: about('Whether the node votes on the metadata.', z.boolean()),
     replicas: about('How many replicas the node holds.', whole()),
     bytes: about('Of a member: the bytes that its removal would copy.', whole()),
-    moves: about(
-      'Of a member: the moves that its removal would start.',
-      z.array(z.strictObject(move())),
-    ),
-    obstacles: about(
-      'Why the node cannot be removed, or why its removal cannot finish.',
-      z.array(z.string()),
-    ),
+    moves: about('Of a member: the moves that its removal would start.', z.array(z.strictObject(move()))),
+    obstacles: about('Why the node cannot be removed, or why its removal cannot finish.', z.array(z.string())),
     progress,
     deniedOperations: deniedOperations(),
   }),
@@ -200,8 +186,7 @@ export const scalingOperations = {
     needs: { request: AclOperation.alter },
     subject: 'Cluster',
     summary: 'Balances the cluster',
-    details:
-      'The node makes a plan, starts its moves and responds with it. The request is safe to repeat.',
+    details: 'The node makes a plan, starts its moves and responds with it. The request is safe to repeat.',
     body: z.strictObject({ limit: limit() }),
     answer: balancePlan,
     errors: ['BALANCE_BLOCKED', 'INVALID_REPLICA_ASSIGNMENT', ...FAILURES],

@@ -10,13 +10,9 @@ const subject = 'Users, ACLs and quotas'
 /** As the controller bounds user names. */
 const NAME_CHARACTERS_MAX = 1000
 
-const password = about(
-  'The password is stored only as SCRAM credentials, and is never logged.',
-  text(1000),
-)
+const password = about('The password is stored only as SCRAM credentials, and is never logged.', text(1000))
 
-const keysOf = <T extends object>(table: T): (keyof T & string)[] =>
-  Object.keys(table) as (keyof T & string)[]
+const keysOf = <T extends object>(table: T): (keyof T & string)[] => Object.keys(table) as (keyof T & string)[]
 
 const acl = named(
   'Acl',
@@ -30,10 +26,7 @@ const acl = named(
       'The resource name; `*` is every resource of the type. The cluster is named `kafka-cluster`.',
       z.string(),
     ),
-    prefix: about(
-      'If true, the ACL covers every resource whose name starts with `name`.',
-      z.boolean(),
-    ),
+    prefix: about('If true, the ACL covers every resource whose name starts with `name`.', z.boolean()),
   }),
 )
 
@@ -55,8 +48,7 @@ const entity = named(
   ),
 )
 
-const quotaValues = (): z.ZodMiniRecord<z.ZodMiniString, z.ZodMiniNumber> =>
-  z.record(z.string(), z.number())
+const quotaValues = (): z.ZodMiniRecord<z.ZodMiniString, z.ZodMiniNumber> => z.record(z.string(), z.number())
 
 export const securityOperations = {
   users: {
@@ -66,9 +58,7 @@ export const securityOperations = {
     needs: { request: AclOperation.describe },
     subject,
     summary: 'Lists all SCRAM users, sorted by name',
-    answer: z.strictObject({
-      users: z.array(z.strictObject({ name: z.string(), mechanisms: z.array(z.string()) })),
-    }),
+    answer: z.strictObject({ users: z.array(z.strictObject({ name: z.string(), mechanisms: z.array(z.string()) })) }),
   },
   createUser: {
     method: 'POST',
@@ -103,8 +93,7 @@ export const securityOperations = {
     needs: { request: AclOperation.alter },
     subject,
     summary: 'Deletes a user',
-    details:
-      "The user's delegation tokens are deleted too. ACLs and quotas that name the user are kept.",
+    details: "The user's delegation tokens are deleted too. ACLs and quotas that name the user are kept.",
     status: 204,
     errors: ['RESOURCE_NOT_FOUND'],
   },

@@ -14,10 +14,7 @@ const whoIsAsking = named(
       z.nullable(z.string()),
     ),
     by: about('How the caller authenticated.', z.enum(WAYS_IN)),
-    ways: about(
-      'The authentication methods that the node accepts.',
-      z.array(z.enum(['password', 'token'])),
-    ),
+    ways: about('The authentication methods that the node accepts.', z.array(z.enum(['password', 'token']))),
   }),
 )
 

@@ -40,10 +40,7 @@ const topicDetail = named(
   'TopicDetail',
   z.strictObject({
     ...topicRow,
-    configs: about(
-      'The configs that are overridden for this topic.',
-      z.record(z.string(), z.string()),
-    ),
+    configs: about('The configs that are overridden for this topic.', z.record(z.string(), z.string())),
     tier: about(
       'Tiered storage totals of all partitions; null if the topic is not tiered and has no data left in tiered storage.',
       z.nullable(
@@ -60,18 +57,9 @@ const topicDetail = named(
     ),
     partitionsDetail: z.array(
       z.extend(partition, {
-        highWatermark: about(
-          'The high watermark; null if the partition leader did not respond.',
-          z.nullable(whole()),
-        ),
-        logStart: about(
-          'The log start offset; null if the leader did not respond.',
-          z.nullable(whole()),
-        ),
-        bytes: about(
-          'The size on disk of one replica; null if the leader did not respond.',
-          z.nullable(whole()),
-        ),
+        highWatermark: about('The high watermark; null if the partition leader did not respond.', z.nullable(whole())),
+        logStart: about('The log start offset; null if the leader did not respond.', z.nullable(whole())),
+        bytes: about('The size on disk of one replica; null if the leader did not respond.', z.nullable(whole())),
         localStart: about(
           "The first offset on the leader's disk; earlier offsets are only in tiered storage. The offset is null if the " +
             'partition leader did not respond.',
@@ -114,23 +102,14 @@ export const topicOperations = {
     method: 'POST',
     path: '/topics',
     quota: 'mutation',
-    audit: {
-      action: 'topic.create',
-      input: ['name', 'partitions', 'replicationFactor', 'configs'],
-    },
+    audit: { action: 'topic.create', input: ['name', 'partitions', 'replicationFactor', 'configs'] },
     needs: { each: { topic: [AclOperation.create], cluster: [AclOperation.create] } },
     subject: 'Topics',
     summary: 'Creates a topic',
     body: z.strictObject({
-      name: about(
-        'A topic name consists of letters, digits, dots, underscores and hyphens.',
-        text(),
-      ),
+      name: about('A topic name consists of letters, digits, dots, underscores and hyphens.', text()),
       partitions: about('Default: `num.partitions`.', z.optional(whole(1, INT32_MAX))),
-      replicationFactor: about(
-        'Default: `default.replication.factor`.',
-        z.optional(whole(1, 32_767)),
-      ),
+      replicationFactor: about('Default: `default.replication.factor`.', z.optional(whole(1, 32_767))),
       configs: about(
         'The topic configs, as a map from config name to value.',
         z.optional(z.record(z.string(), z.string())),
@@ -150,10 +129,7 @@ export const topicOperations = {
     method: 'GET',
     path: '/topics/{name}',
     quota: 'request',
-    needs: {
-      named: { topic: AclOperation.describe },
-      each: { topic: [AclOperation.describeConfigs] },
-    },
+    needs: { named: { topic: AclOperation.describe }, each: { topic: [AclOperation.describeConfigs] } },
     subject: 'Topics',
     summary: 'Describes a topic and its partitions',
     answer: topicDetail,
@@ -180,9 +156,7 @@ export const topicOperations = {
     summary: 'Adds partitions to a topic',
     details:
       'After partitions are added, new records may go to a different partition than older records with the same key.',
-    body: z.strictObject({
-      total: about('The new total number of partitions.', whole(1, INT32_MAX)),
-    }),
+    body: z.strictObject({ total: about('The new total number of partitions.', whole(1, INT32_MAX)) }),
     answer: topicDetail,
     errors: [...UNKNOWN, 'INVALID_PARTITIONS'],
   },
@@ -194,8 +168,7 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes all current records of a topic',
-    details:
-      'The topic and its configs are kept, and new records continue from the current offsets.',
+    details: 'The topic and its configs are kept, and new records continue from the current offsets.',
     status: 204,
     errors: [...UNKNOWN, 'POLICY_VIOLATION'],
   },
@@ -207,14 +180,8 @@ export const topicOperations = {
     needs: { named: { topic: AclOperation.delete } },
     subject: 'Topics',
     summary: 'Deletes the oldest records of a partition',
-    body: z.strictObject({
-      partition: index(),
-      before: about('Records below this offset are deleted.', whole()),
-    }),
-    answer: z.strictObject({
-      partition: index(),
-      logStart: about('The new log start offset.', whole()),
-    }),
+    body: z.strictObject({ partition: index(), before: about('Records below this offset are deleted.', whole()) }),
+    answer: z.strictObject({ partition: index(), logStart: about('The new log start offset.', whole()) }),
     errors: [...UNKNOWN, 'OFFSET_OUT_OF_RANGE', 'POLICY_VIOLATION'],
   },
 } as const satisfies Readonly<Record<string, Operation>>

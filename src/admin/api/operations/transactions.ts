@@ -43,14 +43,8 @@ export const transactionOperations = {
     subject: 'Transactions',
     summary: 'Lists open transactions, sorted by transactional id',
     query: z.strictObject({
-      all: about(
-        'Also list the transactional ids that have no open transaction.',
-        z._default(z.boolean(), false),
-      ),
-      olderThanMs: about(
-        'Only transactions that began more than this many milliseconds ago.',
-        z.optional(whole()),
-      ),
+      all: about('Also list the transactional ids that have no open transaction.', z._default(z.boolean(), false)),
+      olderThanMs: about('Only transactions that began more than this many milliseconds ago.', z.optional(whole())),
       search: about(
         'Only transactional ids that contain this text; case-insensitive.',
         z.optional(z.string().check(z.maxLength(249))),

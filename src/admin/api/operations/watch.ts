@@ -60,20 +60,14 @@ const nodeStats = named(
 const event = named(
   'Event',
   z.strictObject({
-    id: about(
-      'The event id, which stays the same when the event repeats and its count rises.',
-      z.string(),
-    ),
+    id: about('The event id, which stays the same when the event repeats and its count rises.', z.string()),
     atMs: about('When the event first happened, by the clock of the node.', whole()),
     nodeId: about('The node that reports the event.', index()),
     level: z.enum(['info', 'warn', 'error']),
     kind: z.enum(EVENT_KINDS),
     message: z.string(),
     fields: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()])),
-    count: about(
-      'How often the event happened; absent if it happened only once.',
-      z.optional(whole(2)),
-    ),
+    count: about('How often the event happened; absent if it happened only once.', z.optional(whole(2))),
   }),
 )
 
@@ -96,10 +90,7 @@ export const watchOperations = {
     subject: 'Watching',
     summary: 'Returns the recent statistics of each node',
     query: z.strictObject({
-      seconds: about(
-        'How many seconds of statistics to return; at most 15 minutes.',
-        z._default(whole(1, 900), 900),
-      ),
+      seconds: about('How many seconds of statistics to return; at most 15 minutes.', z._default(whole(1, 900), 900)),
     }),
     answer: z.strictObject({
       intervalSeconds: whole(),
@@ -124,10 +115,7 @@ export const watchOperations = {
     }),
     answer: z.strictObject({
       events: z.array(event),
-      next: about(
-        'Pass this value as the `after` parameter, now or later, to get the events that follow.',
-        z.string(),
-      ),
+      next: about('Pass this value as the `after` parameter, now or later, to get the events that follow.', z.string()),
     }),
   },
   stream: {

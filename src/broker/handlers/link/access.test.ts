@@ -18,15 +18,12 @@ test('the link APIs check their ACLs, and never touch a topic that is not linked
   const { rig, authorizer, client } = await accessRig(t)
   const topicId = await rig.createTopic('own')
   const place = { topicId, partition: 0, generation: 0 }
-  const create = (name: string) =>
-    client.send(link.alterLinksApi, 0, { changes: [{ ...CREATE, name }] })
+  const create = (name: string) => client.send(link.alterLinksApi, 0, { changes: [{ ...CREATE, name }] })
   const describe = () => client.send(link.describeLinksApi, 0, { includePartitions: true })
   const errors = async () =>
     [
       await create('own'),
-      await client.send(link.writeLinked, 0, {
-        writes: [{ ...place, at: 0, logStart: 0, records: null }],
-      }),
+      await client.send(link.writeLinked, 0, { writes: [{ ...place, at: 0, logStart: 0, records: null }] }),
       await client.send(link.commitLinkedOffsets, 0, {
         groupId: 'g',
         isShareGroup: false,
@@ -48,7 +45,6 @@ test('the link APIs check their ACLs, and never touch a topic that is not linked
   authorizer.may = (_operation, resource) => resource !== AclResource.topic
   assert.deepEqual(await errors(), [TOPIC, TOPIC, TOPIC])
   assert.deepEqual((await describe()).topics, [])
-  authorizer.may = (operation, resource) =>
-    operation !== AclOperation.create && resource !== AclResource.group
+  authorizer.may = (operation, resource) => operation !== AclOperation.create && resource !== AclResource.group
   assert.deepEqual(await errors(), [TOPIC, FENCED, ErrorCode.GROUP_AUTHORIZATION_FAILED])
 })

@@ -28,9 +28,7 @@ const DENIED = {
 export function alterLinksHandler(services: Services): ApiHandler<Request, Response> {
   return {
     notes: 'Needs Write on each topic, and Create for a new one.',
-    failed: ({ changes }, errorCode) => ({
-      results: changes.map(() => ({ errorCode, errorMessage: null })),
-    }),
+    failed: ({ changes }, errorCode) => ({ results: changes.map(() => ({ errorCode, errorMessage: null })) }),
     async handle(context, { changes }) {
       const allowed = changes.filter((change) => isAllowed(services, context, change))
       const decided = allowed.length === 0 ? [] : await services.controller.alterLinks(allowed)
@@ -49,11 +47,7 @@ export function alterLinksHandler(services: Services): ApiHandler<Request, Respo
   }
 }
 
-function isAllowed(
-  { authorizer }: Services,
-  context: RequestContext,
-  { action, name }: LinkChange,
-): boolean {
+function isAllowed({ authorizer }: Services, context: RequestContext, { action, name }: LinkChange): boolean {
   const { write, create } = AclOperation
   if (action === LinkAction.reportProblems) return true
   if (!authorizer.allows(context, write, AclResource.topic, name)) return false

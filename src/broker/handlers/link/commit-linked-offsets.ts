@@ -61,28 +61,16 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
     if (!authorizer.allows(context, AclOperation.read, AclResource.topic, topic.name))
       return ErrorCode.TOPIC_AUTHORIZATION_FAILED
     const link = controller.image.links.get(topicId)
-    if (link?.generation !== generation || link.phase !== LinkPhase.linked)
-      return ErrorCode.FENCED_STATE_EPOCH
-    return offset < 0 || topic.partitions[partition] === undefined
-      ? ErrorCode.INVALID_REQUEST
-      : ErrorCode.NONE
+    if (link?.generation !== generation || link.phase !== LinkPhase.linked) return ErrorCode.FENCED_STATE_EPOCH
+    return offset < 0 || topic.partitions[partition] === undefined ? ErrorCode.INVALID_REQUEST : ErrorCode.NONE
   }
 
-  async #commit(
-    { clientHost }: RequestContext,
-    groupId: string,
-    offsets: readonly Asked[],
-  ): Promise<number[]> {
+  async #commit({ clientHost }: RequestContext, groupId: string, offsets: readonly Asked[]): Promise<number[]> {
     const topics = offsets.map(({ topicId, partition, offset, metadata }) => ({
       name: '',
       topicId,
       partitions: [
-        {
-          partitionIndex: partition,
-          committedOffset: offset,
-          committedLeaderEpoch: -1,
-          committedMetadata: metadata,
-        },
+        { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: -1, committedMetadata: metadata },
       ],
     }))
     const nonMember = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }
@@ -107,9 +95,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
       alterShareOffsets(host, groupId, topics, { isOfRestore: false }),
     )
     return offsets.map(
-      ({ topicId }) =>
-        (outcome instanceof GroupError ? outcome : outcome.get(topicId))?.errorCode ??
-        ErrorCode.NONE,
+      ({ topicId }) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))?.errorCode ?? ErrorCode.NONE,
     )
   }
 }

@@ -16,14 +16,8 @@ type Response = ResponseInputOf<typeof writeLinked>
 
 const WAIT_MS_MAX = 10_000
 
-export function writeLinkedHandler(
-  services: Services,
-  catchUp: () => Promise<boolean>,
-): ApiHandler<Request, Response> {
-  async function writeOne(
-    context: RequestContext,
-    write: Request['writes'][number],
-  ): Promise<LinkedResult> {
+export function writeLinkedHandler(services: Services, catchUp: () => Promise<boolean>): ApiHandler<Request, Response> {
+  async function writeOne(context: RequestContext, write: Request['writes'][number]): Promise<LinkedResult> {
     const name = { topic: '', topicId: write.topicId, index: write.partition }
     const partition = findPartition(services, context, AclOperation.write, name)
     if (typeof partition === 'number') return linkedFailure(partition)

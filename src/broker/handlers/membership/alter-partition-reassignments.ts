@@ -27,9 +27,7 @@ export class AlterPartitionReassignmentsHandler implements ApiHandler<Request, R
     const items = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
     )
-    const results = await this.#services.controller.alterReassignments(items, {
-      allowReplicationFactorChange,
-    })
+    const results = await this.#services.controller.alterReassignments(items, { allowReplicationFactorChange })
     const audited = items.map(({ topic, partition, replicas }, i) => {
       const change = replicas === null ? 'cancelled' : `to ${replicas.join(' ')}`
       return [`${topic}-${partition} ${change}`, results[i]!.errorCode] as const
@@ -41,16 +39,9 @@ export class AlterPartitionReassignmentsHandler implements ApiHandler<Request, R
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...results[next++]! })),
     }))
     // Clients look for another controller and retry only if the error is that of the whole request.
-    const isRetriable =
-      results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
+    const isRetriable = results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
     if (isRetriable) return this.failed(request, ErrorCode.NOT_CONTROLLER)
-    return {
-      throttleTimeMs: 0,
-      allowReplicationFactorChange,
-      errorCode: ErrorCode.NONE,
-      errorMessage: null,
-      responses,
-    }
+    return { throttleTimeMs: 0, allowReplicationFactorChange, errorCode: ErrorCode.NONE, errorMessage: null, responses }
   }
 
   failed({ topics, allowReplicationFactorChange }: Request, errorCode: ErrorCode): Response {

@@ -34,17 +34,11 @@ export class AlterReplicaLogDirsHandler implements ApiHandler<Request, Response>
   }
 }
 
-function respond(
-  { dirs }: Request,
-  errorOf: (path: string, topic: string, index: number) => ErrorCode,
-): Response {
+function respond({ dirs }: Request, errorOf: (path: string, topic: string, index: number) => ErrorCode): Response {
   const results = dirs.flatMap(({ path, topics }) =>
     topics.map(({ name, partitions }) => ({
       topicName: name,
-      partitions: partitions.map((index) => ({
-        partitionIndex: index,
-        errorCode: errorOf(path, name, index),
-      })),
+      partitions: partitions.map((index) => ({ partitionIndex: index, errorCode: errorOf(path, name, index) })),
     })),
   )
   return { throttleTimeMs: 0, results }

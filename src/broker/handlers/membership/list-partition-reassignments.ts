@@ -1,11 +1,7 @@
 // ListPartitionReassignments: the partitions that are moving, with the replicas that they still have to add and remove.
 
 import type { MetadataImage, PartitionImage } from '../../../controller/metadata-image.ts'
-import {
-  addingReplicas,
-  movingPartitions,
-  removingReplicas,
-} from '../../../controller/reassignment/membership.ts'
+import { addingReplicas, movingPartitions, removingReplicas } from '../../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { listPartitionReassignments } from '../../../protocol/messages/list-partition-reassignments.ts'
@@ -30,8 +26,7 @@ export class ListPartitionReassignmentsHandler implements ApiHandler<Request, Re
     const { controller } = this.#services
     // Tools take an empty list for completion, so it must not be older than a reassignment that another node has accepted.
     const { errorCode, errorMessage } = await controller.catchUp()
-    if (errorCode !== ErrorCode.NONE)
-      return { throttleTimeMs: 0, errorCode, errorMessage, topics: [] }
+    if (errorCode !== ErrorCode.NONE) return { throttleTimeMs: 0, errorCode, errorMessage, topics: [] }
     const byTopic = Map.groupBy(moving(controller.image, request), ([topic]) => topic)
     const topics = Array.from(byTopic, ([name, found]) => ({
       name,
@@ -53,10 +48,7 @@ export class ListPartitionReassignmentsHandler implements ApiHandler<Request, Re
 }
 
 /** Unknown topics and partitions are left out, as in Kafka. */
-function* moving(
-  image: MetadataImage,
-  { topics }: Request,
-): Iterable<readonly [topic: string, PartitionImage]> {
+function* moving(image: MetadataImage, { topics }: Request): Iterable<readonly [topic: string, PartitionImage]> {
   if (topics === null) {
     for (const { topic, partition } of movingPartitions(image)) yield [topic.name, partition]
   }

@@ -25,10 +25,7 @@ export class UnregisterBrokerHandler implements ApiHandler<Request, Response> {
     const { controller, cluster } = this.#services
     const nodeId = [...controller.image.members.keys()].find((id) => id === brokerId)
     if (nodeId === undefined) {
-      return {
-        errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED,
-        errorMessage: `There is no node ${brokerId}.`,
-      }
+      return { errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED, errorMessage: `There is no node ${brokerId}.` }
     }
     const { listeners = [] } = controller.image.brokers.get(String(nodeId)) ?? {}
     if (listeners.some(({ name }) => cluster.nodes(name).some((node) => node.nodeId === nodeId))) {

@@ -29,9 +29,7 @@ type AskedTopic = Request['topics'][number]
 interface CheckedTopic {
   readonly topicName: string
   readonly topicId: string
-  readonly partitions: readonly (AskedTopic['partitions'][number] & {
-    readonly refusal: GroupError | undefined
-  })[]
+  readonly partitions: readonly (AskedTopic['partitions'][number] & { readonly refusal: GroupError | undefined })[]
 }
 
 export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
@@ -55,9 +53,7 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
     const allowed = new Set(
       topics
         .map(({ topicName }) => topicName)
-        .filter((name) =>
-          services.authorizer.allows(context, AclOperation.read, AclResource.topic, name),
-        ),
+        .filter((name) => services.authorizer.allows(context, AclOperation.read, AclResource.topic, name)),
     )
     await catchUpIfUnknown(services, [...allowed])
     const checked = topics.map((topic) => this.#check(topic, allowed.has(topic.topicName)))
@@ -66,13 +62,11 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
     const outcome = await onShareGroupCoordinator(services, groupId, (host) =>
       alterShareOffsets(host, groupId, valid, { isOfRestore }),
     )
-    const errorOf = (topicId: string) =>
-      outcome instanceof GroupError ? outcome : outcome.get(topicId)
+    const errorOf = (topicId: string) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))
     const audited = valid.flatMap(({ topicId, topicName, startOffsets }) =>
       Array.from(
         startOffsets,
-        ([partition, offset]) =>
-          [`${topicName}-${partition}=${offset}`, auditedOutcome(errorOf(topicId))] as const,
+        ([partition, offset]) => [`${topicName}-${partition}=${offset}`, auditedOutcome(errorOf(topicId))] as const,
       ),
     )
     logChange(services, context, 'shareOffsetsReset', audited, { group: groupId })
@@ -96,18 +90,14 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
     const topic = isAllowed ? this.#services.controller.image.topics.get(topicName) : undefined
     const refusalOf = (partition: number, startOffset: number): GroupError | undefined => {
       if (!isAllowed) return new GroupError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-      if (topic?.partitions[partition] === undefined)
-        return new GroupError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      if (topic?.partitions[partition] === undefined) return new GroupError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
       if (startOffset >= UNSET_START_OFFSET) return undefined
       return new GroupError(ErrorCode.INVALID_REQUEST, 'A start offset must be at least -1.')
     }
     return {
       topicName,
       topicId: topic?.id ?? ZERO_UUID,
-      partitions: partitions.map((one) => ({
-        ...one,
-        refusal: refusalOf(one.partitionIndex, one.startOffset),
-      })),
+      partitions: partitions.map((one) => ({ ...one, refusal: refusalOf(one.partitionIndex, one.startOffset) })),
     }
   }
 
@@ -128,18 +118,11 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
 
 /** Where the request names a partition twice, the last offset counts. */
 function validOffsets(checked: readonly CheckedTopic[]): TopicStartOffsets[] {
-  const topics = new Map<
-    string,
-    TopicStartOffsets & { readonly startOffsets: Map<number, number> }
-  >()
+  const topics = new Map<string, TopicStartOffsets & { readonly startOffsets: Map<number, number> }>()
   for (const { topicId, topicName, partitions } of checked) {
     for (const { partitionIndex, startOffset, refusal } of partitions) {
       if (refusal !== undefined) continue
-      const topic = topics.get(topicId) ?? {
-        topicId,
-        topicName,
-        startOffsets: new Map<number, number>(),
-      }
+      const topic = topics.get(topicId) ?? { topicId, topicName, startOffsets: new Map<number, number>() }
       topic.startOffsets.set(partitionIndex, startOffset)
       topics.set(topicId, topic)
     }

@@ -34,10 +34,7 @@ export function onShareGroupCoordinator<Response>(
 }
 
 /** So that a topic that was just created on another node is found. Without a controller, the names stay unknown. */
-export async function catchUpIfUnknown(
-  { controller }: Services,
-  names: readonly string[],
-): Promise<void> {
+export async function catchUpIfUnknown({ controller }: Services, names: readonly string[]): Promise<void> {
   if (names.some((name) => !controller.image.topics.has(name))) await controller.catchUp()
 }
 
@@ -47,16 +44,11 @@ export function errorFieldsOf(error: GroupError | undefined): {
   readonly errorMessage: string | null
 } {
   if (error === undefined) return { errorCode: ErrorCode.NONE, errorMessage: null }
-  return {
-    errorCode: error.errorCode,
-    errorMessage: error.errorMessage ?? errorMessage(error.errorCode),
-  }
+  return { errorCode: error.errorCode, errorMessage: error.errorMessage ?? errorMessage(error.errorCode) }
 }
 
 /** For `logChange`. A change of share state takes several steps, so after a coordinator's failure it may have taken effect. */
 export function auditedOutcome(error: GroupError | undefined): ErrorCode {
   if (error === undefined) return ErrorCode.NONE
-  return error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE
-    ? ErrorCode.REQUEST_TIMED_OUT
-    : error.errorCode
+  return error.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE ? ErrorCode.REQUEST_TIMED_OUT : error.errorCode
 }

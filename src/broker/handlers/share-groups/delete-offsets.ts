@@ -38,9 +38,7 @@ export class DeleteShareGroupOffsetsHandler implements ApiHandler<Request, Respo
     if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
     const names = [...new Set(topics.map(({ topicName }) => topicName))]
     const allowed = new Set(
-      names.filter((name) =>
-        services.authorizer.allows(context, AclOperation.read, AclResource.topic, name),
-      ),
+      names.filter((name) => services.authorizer.allows(context, AclOperation.read, AclResource.topic, name)),
     )
     await catchUpIfUnknown(services, [...allowed])
     const { image } = services.controller
@@ -48,23 +46,16 @@ export class DeleteShareGroupOffsetsHandler implements ApiHandler<Request, Respo
       const topicId = image.topics.get(topicName)?.id
       return topicId === undefined ? [] : [{ topicId, topicName }]
     })
-    const outcome = await onShareGroupCoordinator(services, groupId, (host) =>
-      deleteShareOffsets(host, groupId, known),
-    )
-    const errorOf = (topicId: string) =>
-      outcome instanceof GroupError ? outcome : outcome.get(topicId)
-    const audited = known.map(
-      ({ topicId, topicName }) => [topicName, auditedOutcome(errorOf(topicId))] as const,
-    )
+    const outcome = await onShareGroupCoordinator(services, groupId, (host) => deleteShareOffsets(host, groupId, known))
+    const errorOf = (topicId: string) => (outcome instanceof GroupError ? outcome : outcome.get(topicId))
+    const audited = known.map(({ topicId, topicName }) => [topicName, auditedOutcome(errorOf(topicId))] as const)
     logChange(services, context, 'shareOffsetsDeleted', audited, { group: groupId })
     if (outcome instanceof GroupError) return { ...errorFieldsOf(outcome), responses: [] }
     const responses = names.map((topicName) => {
       const isAllowed = allowed.has(topicName)
       const topicId = isAllowed ? image.topics.get(topicName)?.id : undefined
       if (topicId !== undefined) return { topicName, topicId, ...errorFieldsOf(errorOf(topicId)) }
-      const errorCode = isAllowed
-        ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
-        : ErrorCode.TOPIC_AUTHORIZATION_FAILED
+      const errorCode = isAllowed ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.TOPIC_AUTHORIZATION_FAILED
       return { topicName, topicId: ZERO_UUID, ...errorFieldsOf(new GroupError(errorCode)) }
     })
     return { errorCode: ErrorCode.NONE, responses }

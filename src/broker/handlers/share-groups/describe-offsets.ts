@@ -52,15 +52,10 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
   }
 
   failed(request: Request, error: ErrorCode): Response {
-    return {
-      groups: request.groups.map(({ groupId }) => described(groupId, new GroupError(error))),
-    }
+    return { groups: request.groups.map(({ groupId }) => described(groupId, new GroupError(error))) }
   }
 
-  async #describe(
-    context: RequestContext,
-    { groupId, topics }: AskedGroup,
-  ): Promise<DescribedGroup> {
+  async #describe(context: RequestContext, { groupId, topics }: AskedGroup): Promise<DescribedGroup> {
     const refusal = shareGroupRefusal(this.#services, context, AclOperation.describe, groupId)
     if (refusal !== undefined) return described(groupId, refusal)
     return described(
@@ -75,14 +70,8 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
     const { errorCode, partitions } = await share.describe(groupId)
     if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
     return [...Map.groupBy(partitions, ({ topic }) => topic)]
-      .filter(([name]) =>
-        quietly(authorizer).allows(context, AclOperation.describe, AclResource.topic, name),
-      )
-      .map(([topicName, ofTopic]) => ({
-        topicName,
-        topicId: ofTopic[0]!.topicId,
-        partitions: ofTopic.map(withState),
-      }))
+      .filter(([name]) => quietly(authorizer).allows(context, AclOperation.describe, AclResource.topic, name))
+      .map(([topicName, ofTopic]) => ({ topicName, topicId: ofTopic[0]!.topicId, partitions: ofTopic.map(withState) }))
   }
 
   async #named(
@@ -92,12 +81,7 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
   ): Promise<DescribedTopic[] | GroupError> {
     const { share, authorizer, controller } = this.#services
     const topics = asked.map(({ topicName, partitions }) => {
-      const isAllowed = authorizer.allows(
-        context,
-        AclOperation.describe,
-        AclResource.topic,
-        topicName,
-      )
+      const isAllowed = authorizer.allows(context, AclOperation.describe, AclResource.topic, topicName)
       const image = isAllowed ? controller.image.topics.get(topicName) : undefined
       const error = isAllowed ? undefined : new GroupError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       return { topicName, topicId: image?.id ?? ZERO_UUID, partitions, image, error }
@@ -109,13 +93,9 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
           .map((partition) => [`${topicId}-${partition}`, { topicId, partition }] as const),
       ),
     )
-    const found =
-      existing.size === 0 ? undefined : await share.describe(groupId, [...existing.values()])
-    if (found !== undefined && found.errorCode !== ErrorCode.NONE)
-      return new GroupError(found.errorCode)
-    const figures = new Map(
-      found?.partitions.map((one) => [`${one.topicId}-${one.partition}`, one]),
-    )
+    const found = existing.size === 0 ? undefined : await share.describe(groupId, [...existing.values()])
+    if (found !== undefined && found.errorCode !== ErrorCode.NONE) return new GroupError(found.errorCode)
+    const figures = new Map(found?.partitions.map((one) => [`${one.topicId}-${one.partition}`, one]))
     return topics.map(({ topicName, topicId, partitions, error }) => ({
       topicName,
       topicId,
@@ -129,26 +109,14 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
   }
 }
 
-function described(
-  groupId: string,
-  topics: readonly DescribedTopic[] | GroupError,
-): DescribedGroup {
+function described(groupId: string, topics: readonly DescribedTopic[] | GroupError): DescribedGroup {
   if (topics instanceof GroupError) return { groupId, topics: [], ...errorFieldsOf(topics) }
   return { groupId, topics, errorCode: ErrorCode.NONE }
 }
 
 function withState(figures: SharePartitionFigures): DescribedPartition {
-  const {
-    partition,
-    startOffset,
-    leaderEpoch,
-    lag,
-    inFlight,
-    redelivered,
-    deadLettered,
-    archived,
-    deadLetterError,
-  } = figures
+  const { partition, startOffset, leaderEpoch, lag, inFlight, redelivered, deadLettered, archived, deadLetterError } =
+    figures
   return {
     ...{ partitionIndex: partition, startOffset, leaderEpoch, lag, errorCode: ErrorCode.NONE },
     ...{ inFlight, redelivered, deadLettered, archived, deadLetterError },

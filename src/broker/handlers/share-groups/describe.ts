@@ -31,40 +31,25 @@ export class ShareGroupDescribeHandler implements ApiHandler<Request, Response> 
       if (group instanceof GroupError) return undescribed(groupId, group)
       if (!request.includeAuthorizedOperations) return group
       const { authorizer } = this.#services
-      return {
-        ...group,
-        authorizedOperations: authorizedOperations(authorizer, context, AclResource.group, groupId),
-      }
+      return { ...group, authorizedOperations: authorizedOperations(authorizer, context, AclResource.group, groupId) }
     })
     return { groups: await Promise.all(groups) }
   }
 
   failed(request: Request, error: ErrorCode): Response {
-    return {
-      groups: request.groupIds.map((groupId) => undescribed(groupId, new GroupError(error))),
-    }
+    return { groups: request.groupIds.map((groupId) => undescribed(groupId, new GroupError(error))) }
   }
 
-  async #describe(
-    context: RequestContext,
-    groupId: string,
-  ): Promise<DescribedShareGroup | GroupError> {
+  async #describe(context: RequestContext, groupId: string): Promise<DescribedShareGroup | GroupError> {
     const services = this.#services
     const { describe } = AclOperation
     const group =
       shareGroupRefusal(services, context, describe, groupId) ??
-      (await onShareGroupCoordinator(services, groupId, (host) =>
-        describeShareGroup(host, groupId),
-      ))
+      (await onShareGroupCoordinator(services, groupId, (host) => describeShareGroup(host, groupId)))
     if (group instanceof GroupError) return group
     const assigned = group.members.flatMap(({ assignment }) => assignment.topicPartitions)
     const topics = [...new Set(assigned.map(({ topicName }) => topicName))]
-    if (
-      topics.every((topic) =>
-        services.authorizer.allows(context, describe, AclResource.topic, topic),
-      )
-    )
-      return group
+    if (topics.every((topic) => services.authorizer.allows(context, describe, AclResource.topic, topic))) return group
     return new GroupError(
       ErrorCode.TOPIC_AUTHORIZATION_FAILED,
       'The group reads a topic that the client is not authorized to describe.',
@@ -75,13 +60,6 @@ export class ShareGroupDescribeHandler implements ApiHandler<Request, Response> 
 function undescribed(groupId: string, error: GroupError): DescribedShareGroup {
   return {
     ...errorFieldsOf(error),
-    ...{
-      groupId,
-      groupState: '',
-      groupEpoch: 0,
-      assignmentEpoch: 0,
-      assignorName: '',
-      members: [],
-    },
+    ...{ groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] },
   }
 }

@@ -25,11 +25,7 @@ export class AddOffsetsToTxnHandler implements ApiHandler<Request, Response> {
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const errorCode = fencedErrorFor(
-      await this.#add(context, request),
-      context.version,
-      FENCED_SINCE,
-    )
+    const errorCode = fencedErrorFor(await this.#add(context, request), context.version, FENCED_SINCE)
     return { throttleTimeMs: 0, errorCode }
   }
 

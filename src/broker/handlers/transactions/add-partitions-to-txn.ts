@@ -40,8 +40,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
       context.version >= BATCHED_SINCE &&
       allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
     const asked = transactionsOf(context, request)
-    if (asked.length > TRANSACTIONS_MAX)
-      return this.failed(request, ErrorCode.INVALID_REQUEST, context)
+    if (asked.length > TRANSACTIONS_MAX) return this.failed(request, ErrorCode.INVALID_REQUEST, context)
     const errors = await Promise.all(asked.map((one) => this.#handleOne(context, one, isBroker)))
     return responseOf(context, asked, errors)
   }
@@ -52,11 +51,7 @@ export class AddPartitionsToTxnHandler implements ApiHandler<Request, Response> 
     return { ...responseOf(context, asked, errors), errorCode: error }
   }
 
-  async #handleOne(
-    context: RequestContext,
-    asked: Transaction,
-    isBroker: boolean,
-  ): Promise<ErrorOf> {
+  async #handleOne(context: RequestContext, asked: Transaction, isBroker: boolean): Promise<ErrorOf> {
     const { authorizer, transactions, controller } = this.#services
     const { transactionalId, producerId, producerEpoch, topics } = asked
     if (!isBroker && !mayUseTransactionalId(authorizer, context, transactionalId)) {
@@ -127,11 +122,7 @@ function transactionsOf({ version }: RequestContext, request: Request): readonly
   ]
 }
 
-function responseOf(
-  { version }: RequestContext,
-  asked: readonly Transaction[],
-  errors: readonly ErrorOf[],
-): Response {
+function responseOf({ version }: RequestContext, asked: readonly Transaction[], errors: readonly ErrorOf[]): Response {
   const known = (error: ErrorCode): ErrorCode =>
     error === ErrorCode.TRANSACTION_ABORTABLE && version < ABORTABLE_SINCE
       ? ErrorCode.INVALID_TXN_STATE

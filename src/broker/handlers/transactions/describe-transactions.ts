@@ -38,10 +38,7 @@ export class DescribeTransactionsHandler implements ApiHandler<Request, Response
   }
 
   failed({ transactionalIds }: Request, error: ErrorCode): Response {
-    return {
-      throttleTimeMs: 0,
-      transactionStates: transactionalIds.map((id) => refused(id, error)),
-    }
+    return { throttleTimeMs: 0, transactionStates: transactionalIds.map((id) => refused(id, error)) }
   }
 
   async #describe(context: RequestContext, transactionalId: string): Promise<Described> {
@@ -60,13 +57,8 @@ export class DescribeTransactionsHandler implements ApiHandler<Request, Response
       producerId: metadata.producerId,
       producerEpoch: metadata.producerEpoch,
       topics: unpackPartitions(metadata.partitions)
-        .map(([topic, partitions]) => ({
-          topic,
-          partitions,
-        }))
-        .filter(({ topic }) =>
-          quietly(authorizer).allows(context, describe, AclResource.topic, topic),
-        ),
+        .map(([topic, partitions]) => ({ topic, partitions }))
+        .filter(({ topic }) => quietly(authorizer).allows(context, describe, AclResource.topic, topic)),
     }
   }
 }

@@ -12,14 +12,11 @@ test('partitions are added all or none, in the batched form with the ACLs of a p
   const { rig, client, authorizer } = await accessRig(t)
   await rig.createTopic('more')
   const producer = { transactionalId: 't', ...(await beginTransaction(rig, 't', 'there')) }
-  authorizer.may = (_operation, resource, name) =>
-    resource !== AclResource.cluster && name !== 'secret'
+  authorizer.may = (_operation, resource, name) => resource !== AclResource.cluster && name !== 'secret'
   const add = async (version: number, names: string[], more: object = {}): Promise<string[]> => {
     const topics = names.map((name) => ({ name, partitions: [0] }))
     const transactions = [{ ...producer, topics, ...more }]
-    const { resultsByTransaction } = await client.send(APIS.AddPartitionsToTxn, version, {
-      transactions,
-    })
+    const { resultsByTransaction } = await client.send(APIS.AddPartitionsToTxn, version, { transactions })
     return resultsByTransaction[0]!.topicResults.map(({ resultsByPartition }) =>
       errorName(resultsByPartition[0]!.partitionErrorCode),
     )
@@ -38,9 +35,7 @@ test('partitions are added all or none, in the batched form with the ACLs of a p
   assert.equal(tooMany.errorCode, ErrorCode.INVALID_REQUEST)
 
   authorizer.may = (_operation, _resource, name) => name !== 'more'
-  const { transactionStates } = await client.send(APIS.DescribeTransactions, 0, {
-    transactionalIds: ['t'],
-  })
+  const { transactionStates } = await client.send(APIS.DescribeTransactions, 0, { transactionalIds: ['t'] })
   assert.deepEqual(transactionStates[0]?.topics, [{ topic: 'there', partitions: [0] }])
 })
 

@@ -17,11 +17,7 @@ type Response = ResponseInputOf<typeof listTransactions>
 type Listed = Response['transactionStates'][number]
 type Needed = Pick<Services, 'authorizer' | 'transactions' | 'env'>
 
-const STATES: ReadonlySet<string> = new Set([
-  ...STORED_TRANSACTION_STATES,
-  'PrepareEpochFence',
-  'Dead',
-])
+const STATES: ReadonlySet<string> = new Set([...STORED_TRANSACTION_STATES, 'PrepareEpochFence', 'Dead'])
 /** In steps of `Turns`. */
 const STEPS_PER_ID = 0.1
 
@@ -55,8 +51,7 @@ export class ListTransactionsHandler implements ApiHandler<Request, Response> {
       if (durationFilter >= 0 && nowMs - startMs <= durationFilter) continue
       await turns.take(STEPS_PER_ID)
       const { describe } = AclOperation
-      if (!authorizer.allows(context, describe, AclResource.transactionalId, transactionalId))
-        continue
+      if (!authorizer.allows(context, describe, AclResource.transactionalId, transactionalId)) continue
       listed.push({ transactionalId, producerId, transactionState: state })
     }
     const matching = await this.#matching(listed, request.transactionalIdPattern ?? '')

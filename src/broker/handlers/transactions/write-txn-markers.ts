@@ -43,13 +43,10 @@ export class WriteTxnMarkersHandler implements ApiHandler<Request, Response> {
     )
     // A commit marker that no coordinator decided would expose a part of a transaction.
     const commits = request.markers.some(({ transactionResult }) => transactionResult)
-    if (commits || asked.length > PARTITIONS_MAX)
-      return this.failed(request, ErrorCode.INVALID_REQUEST)
+    if (commits || asked.length > PARTITIONS_MAX) return this.failed(request, ErrorCode.INVALID_REQUEST)
     const errors = await Promise.all(
       asked.map(async (open) =>
-        topicNameProblem(open.topic) === undefined
-          ? transactions.abort(open)
-          : ErrorCode.INVALID_TOPIC_EXCEPTION,
+        topicNameProblem(open.topic) === undefined ? transactions.abort(open) : ErrorCode.INVALID_TOPIC_EXCEPTION,
       ),
     )
     const audited = asked.map((open, i): AuditedItem => [auditText(open), errors[i]])
@@ -74,10 +71,7 @@ function responseOf({ markers }: Request, nextError: () => ErrorCode): Response 
       producerId,
       topics: topics.map(({ name, partitionIndexes }) => ({
         name,
-        partitions: partitionIndexes.map((partitionIndex) => ({
-          partitionIndex,
-          errorCode: nextError(),
-        })),
+        partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex, errorCode: nextError() })),
       })),
     })),
   }

@@ -216,11 +216,7 @@ export class Model {
     const { topic, partition } = log
     const offset = log.logStart + this.#chance.below(log.records.length - log.logStart + 1)
     const common = { kind: 'trim', topic, partition, offset } as const
-    const begun = this.#recorder.begin('admin', {
-      ...common,
-      outcome: 'indeterminate',
-      logStart: -1,
-    })
+    const begun = this.#recorder.begin('admin', { ...common, outcome: 'indeterminate', logStart: -1 })
     const outcome = this.#outcome()
     if (outcome !== 'fail') log.logStart = Math.max(log.logStart, offset)
     const logStart = outcome === 'ok' ? log.logStart : -1
@@ -249,12 +245,7 @@ export class Model {
 
   #others(): void {
     const value = this.#chance.pick(['a', 'b', 'c'])
-    const common = {
-      kind: 'write',
-      register: 'retention of orders',
-      value,
-      retried: false,
-    } as const
+    const common = { kind: 'write', register: 'retention of orders', value, retried: false } as const
     const begun = this.#recorder.begin('admin', { ...common, outcome: 'indeterminate' })
     this.#setting.value = value
     this.#recorder.end(begun, { ...common, outcome: 'ok' })
@@ -276,14 +267,7 @@ export class Model {
       const { topic, partition, logStart } = log
       const records = log.records.slice(logStart)
       const highWatermark = log.records.length
-      this.#recorder.end(begun, {
-        kind: 'final',
-        topic,
-        partition,
-        logStart,
-        highWatermark,
-        records,
-      })
+      this.#recorder.end(begun, { kind: 'final', topic, partition, logStart, highWatermark, records })
     }
   }
 }

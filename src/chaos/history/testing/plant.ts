@@ -43,9 +43,7 @@ function acknowledged(
   const candidates = finals(history).flatMap((final) =>
     final.records.flatMap((read) => {
       const found = sent.get(read.value)
-      return found?.offset === read.offset && accept(found.op, read, final)
-        ? [{ op: found.op, read, final }]
-        : []
+      return found?.offset === read.offset && accept(found.op, read, final) ? [{ op: found.op, read, final }] : []
     }),
   )
   return pick(chance, candidates)
@@ -63,9 +61,7 @@ function unread(history: History, value: string): History {
 function singlePolls(history: History): { op: Poll; records: SeenRecord[] }[] {
   return history
     .filter((op) => op.kind === 'poll')
-    .flatMap((op) =>
-      [...Map.groupBy(op.records, (r) => r.partition).values()].map((records) => ({ op, records })),
-    )
+    .flatMap((op) => [...Map.groupBy(op.records, (r) => r.partition).values()].map((records) => ({ op, records })))
 }
 
 function withRecords(op: Poll, out: readonly SeenRecord[], into: readonly SeenRecord[]): Poll {
@@ -77,8 +73,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
     const found = acknowledged(
       history,
       chance,
-      (_, read, { records }) =>
-        records.at(-1) !== read && !records.some((r) => r !== read && r.value === read.value),
+      (_, read, { records }) => records.at(-1) !== read && !records.some((r) => r !== read && r.value === read.value),
     )
     return found === undefined ? undefined : unread(history, found.read.value)
   },
@@ -86,8 +81,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
     const found = acknowledged(
       history,
       chance,
-      (_, read, { records }) =>
-        records.at(-1) === read && !records.some((r) => r !== read && r.value === read.value),
+      (_, read, { records }) => records.at(-1) === read && !records.some((r) => r !== read && r.value === read.value),
     )
     return found === undefined ? undefined : unread(history, found.read.value)
   },
@@ -103,10 +97,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
     if (found === undefined) return undefined
     const { final, read } = found
     const other = { ...read, value: 'another' }
-    return replaced(history, final, {
-      ...final,
-      records: final.records.map((r) => (r === read ? other : r)),
-    })
+    return replaced(history, final, { ...final, records: final.records.map((r) => (r === read ? other : r)) })
   },
   'nonmonotonic-send': (history, chance) => {
     const one = pick(
@@ -128,16 +119,11 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
   'int-nonmonotonic-send': (history, chance) => {
     const one = pick(
       chance,
-      produces(history).filter(
-        (op) => op.ordered && op.records.filter((r) => r.offset >= 0).length >= 2,
-      ),
+      produces(history).filter((op) => op.ordered && op.records.filter((r) => r.offset >= 0).length >= 2),
     )
     if (one === undefined) return undefined
     const offsets = one.records.map((r) => r.offset).toReversed()
-    return replaced(history, one, {
-      ...one,
-      records: one.records.map((r, i) => ({ ...r, offset: offsets[i] ?? -1 })),
-    })
+    return replaced(history, one, { ...one, records: one.records.map((r, i) => ({ ...r, offset: offsets[i] ?? -1 })) })
   },
   'nonmonotonic-poll': (history, chance) => {
     const polls = singlePolls(history).filter(({ op }) => op.group === undefined)
@@ -157,9 +143,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
     return replaced(history, op, withRecords(op, records, records.toReversed()))
   },
   'int-poll-skip': (history, chance) => {
-    const polls = singlePolls(history).filter(
-      ({ records }) => records.length >= 3 && canMiss(history, records[1]),
-    )
+    const polls = singlePolls(history).filter(({ records }) => records.length >= 3 && canMiss(history, records[1]))
     const found = pick(chance, polls)
     if (found === undefined) return undefined
     const { op, records } = found
@@ -175,8 +159,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
   },
   'poll-skip': (history, chance) => {
     const polls = singlePolls(history).filter(
-      ({ op, records }) =>
-        op.group === undefined && records.length >= 2 && canMiss(history, records[0]),
+      ({ op, records }) => op.group === undefined && records.length >= 2 && canMiss(history, records[0]),
     )
     const found = pick(chance, polls)
     if (found === undefined) return undefined
@@ -198,9 +181,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
     const found = acknowledged(history, chance)
     if (found === undefined) return undefined
     const { op, read } = found
-    const records = op.records.map((r) =>
-      r.value === read.value ? { ...r, outcome: 'fail' as const } : r,
-    )
+    const records = op.records.map((r) => (r.value === read.value ? { ...r, outcome: 'fail' as const } : r))
     return replaced(history, op, { ...op, records })
   },
   phantom: (history, chance) => {
@@ -244,11 +225,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
       finals(history).filter((f) => f.records.length > 0),
     )
     if (final === undefined) return undefined
-    return replaced(history, final, {
-      ...final,
-      logStart: final.logStart + 1,
-      records: final.records.slice(1),
-    })
+    return replaced(history, final, { ...final, logStart: final.logStart + 1, records: final.records.slice(1) })
   },
   untrimmed: (history, chance) => {
     const final = pick(chance, finals(history))
@@ -323,10 +300,7 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
       history.filter((o) => o.kind === 'delete'),
     )
     if (op === undefined) return undefined
-    return [
-      ...history,
-      { ...op, kind: 'list', topics: [op.topic], invoked: 1e9, completed: 1e9 + 1 },
-    ]
+    return [...history, { ...op, kind: 'list', topics: [op.topic], invoked: 1e9, completed: 1e9 + 1 }]
   },
   'producer-id-reused': (history, chance) => {
     const op = pick(
@@ -341,18 +315,12 @@ export const plants: Readonly<Partial<Record<AnomalyName, Plant>>> = {
 function canMiss(history: History, read: SeenRecord | undefined): boolean {
   return (
     read !== undefined &&
-    finals(history).some(
-      (final) => same(read, final) && final.records.some((r) => r.offset === read.offset),
-    )
+    finals(history).some((final) => same(read, final) && final.records.some((r) => r.offset === read.offset))
   )
 }
 
 /** A last reading of a group's offsets, after an acknowledged commit, with another answer. */
-function committedAs(
-  history: History,
-  chance: Prng,
-  change: (offset: number) => number,
-): History | undefined {
+function committedAs(history: History, chance: Prng, change: (offset: number) => number): History | undefined {
   const commits = history.filter((op) => op.kind === 'commit')
   const last = commits.findLast((op) => op.outcome === 'ok')
   const [position] = last?.positions ?? []
@@ -363,9 +331,7 @@ function committedAs(
     (op) =>
       op !== last &&
       op.outcome !== 'fail' &&
-      op.positions.some(
-        (p) => p.offset === lower && (op.outcome !== 'ok' || op.completed > last.invoked),
-      ),
+      op.positions.some((p) => p.offset === lower && (op.outcome !== 'ok' || op.completed > last.invoked)),
   )
   if (excused) return undefined
   const { process, invokedMs, group } = last

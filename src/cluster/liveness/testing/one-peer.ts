@@ -1,13 +1,7 @@
 // Test support: one node against a peer that says whatever the test wants.
 
 import assert from 'node:assert/strict'
-import {
-  asLeaderEpoch,
-  asLogId,
-  asNodeId,
-  type LeaderEpoch,
-  type LogId,
-} from '../../../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId } from '../../../base/brand.ts'
 import { Simulation } from '../../../env/sim/simulation.ts'
 import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../heartbeat.ts'
 import { Liveness } from '../liveness.ts'
@@ -89,14 +83,7 @@ export class OnePeer {
       seq: this.#seq,
       urgent: false,
       round: 0,
-      receipt: {
-        seq: last.seq,
-        claims: last.claims?.through ?? 0,
-        objections: 0,
-        status: 0,
-        round: 0,
-        ...receipt,
-      },
+      receipt: { seq: last.seq, claims: last.claims?.through ?? 0, objections: 0, status: 0, round: 0, ...receipt },
       objectionsVersion: 0,
       claims: undefined,
       objections: undefined,

@@ -3,14 +3,7 @@
 
 import { deepEqual } from 'node:assert/strict'
 import { assert } from '../../../base/assert.ts'
-import {
-  asLeaderEpoch,
-  asLogId,
-  asNodeId,
-  type LeaderEpoch,
-  type LogId,
-  type NodeId,
-} from '../../../base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, type LeaderEpoch, type LogId, type NodeId } from '../../../base/brand.ts'
 import type { Timer, Timers } from '../../../env/env.ts'
 import { Simulation } from '../../../env/sim/simulation.ts'
 import { Liveness } from '../liveness.ts'
@@ -88,9 +81,7 @@ export class World {
   }
 
   get links(): Link[] {
-    return this.nodes.flatMap((a) =>
-      this.nodes.filter((b) => a !== b).map((b) => this.link(a.id, b.id)),
-    )
+    return this.nodes.flatMap((a) => this.nodes.filter((b) => a !== b).map((b) => this.link(a.id, b.id)))
   }
 
   connection(a: number, b: number): number {
@@ -133,8 +124,7 @@ export class World {
   }
 
   connectAll(): void {
-    for (const { id: a } of this.nodes)
-      for (const { id: b } of this.nodes) if (a < b) this.connect(a, b)
+    for (const { id: a } of this.nodes) for (const { id: b } of this.nodes) if (a < b) this.connect(a, b)
   }
 
   send(from: TestNode, to: NodeId, chunks: readonly Uint8Array[]): boolean {

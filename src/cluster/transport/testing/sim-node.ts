@@ -30,12 +30,7 @@ export class SimNode {
   #transport: Transport | undefined
   #boots = 0
 
-  constructor(
-    simulation: Simulation,
-    nodeId: number,
-    peers: readonly number[],
-    host = hostName(nodeId),
-  ) {
+  constructor(simulation: Simulation, nodeId: number, peers: readonly number[], host = hostName(nodeId)) {
     this.#simulation = simulation
     this.nodeId = asNodeId(nodeId)
     this.#peers = peers.filter((peer) => peer !== nodeId)
@@ -58,26 +53,19 @@ export class SimNode {
     this.reasons.length = 0
     this.received.length = 0
     const env = this.host.boot()
-    this.#transport = await this.#simulation.settle(
-      Transport.open({ ...this.options(env), ...changes }),
-    )
+    this.#transport = await this.#simulation.settle(Transport.open({ ...this.options(env), ...changes }))
   }
 
   /** Set before the start. */
   onClient: TransportOptions['handlers']['onClient']
 
   options(env: Env): TransportOptions {
-    const hear = (what: string, peer: NodeIdentity): number =>
-      this.heard.push(`${what} ${peer.nodeId} ${peer.bootId}`)
+    const hear = (what: string, peer: NodeIdentity): number => this.heard.push(`${what} ${peer.nodeId} ${peer.bootId}`)
     return {
       env,
       self: { nodeId: this.nodeId, directoryId: `d${this.nodeId}`, bootId: this.boot },
       listen: { host: this.host.name, port: RAFT_PORT },
-      peers: this.#peers.map((peer) => ({
-        nodeId: asNodeId(peer),
-        host: hostName(peer),
-        port: RAFT_PORT,
-      })),
+      peers: this.#peers.map((peer) => ({ nodeId: asNodeId(peer), host: hostName(peer), port: RAFT_PORT })),
       secret: SECRET,
       frameBytesMax: 1 << 20,
       handlers: {
@@ -128,7 +116,5 @@ export async function startCluster(simulation: Simulation, count: number): Promi
 }
 
 export function allUp(nodes: readonly SimNode[]): boolean {
-  return nodes.every((node) =>
-    nodes.every((other) => node === other || (other.host.alive && node.isUp(other.nodeId))),
-  )
+  return nodes.every((node) => nodes.every((other) => node === other || (other.host.alive && node.isUp(other.nodeId))))
 }

@@ -8,12 +8,7 @@ import { ReplicatedLogDouble } from '../../../replicated/testing/double.ts'
 import { VirtualTime } from '../../../replicated/testing/virtual-time.ts'
 import type { CommandResult } from '../../commands.ts'
 import { Controller } from '../../controller.ts'
-import {
-  logIdOf,
-  METADATA_LOG_ID,
-  type MetadataImage,
-  type PartitionImage,
-} from '../../metadata-image.ts'
+import { logIdOf, METADATA_LOG_ID, type MetadataImage, type PartitionImage } from '../../metadata-image.ts'
 import { portsOf, silent } from '../../testing/controller-double.ts'
 import { groupOf } from '../groups.ts'
 import { nodeIdsOf } from '../membership.ts'
@@ -57,13 +52,7 @@ export class MovingCluster {
     const levels = this.#levels
     this.controller = await this.settle(
       Controller.open({
-        ...{
-          log: this.#log,
-          nodeId: asNodeId(1),
-          env: this.#ports,
-          staticConfigs: this.#configs,
-          levels,
-        },
+        ...{ log: this.#log, nodeId: asNodeId(1), env: this.#ports, staticConfigs: this.#configs, levels },
         isUp: (node) => !this.down.has(node),
         buildOf: (node) => (this.down.has(node) ? undefined : { levels, version: null }),
       }),
@@ -82,38 +71,18 @@ export class MovingCluster {
   }
 
   async add(id: number, rack: string | null = null): Promise<void> {
-    await this.settle(
-      this.controller.registerBroker({
-        ...voterOn(id),
-        rack,
-        listeners: [],
-        raft: null,
-        http: null,
-      }),
-    )
+    await this.settle(this.controller.registerBroker({ ...voterOn(id), rack, listeners: [], raft: null, http: null }))
   }
 
   async create(name: string, assignments: readonly (readonly number[])[]): Promise<void> {
     const chosen = assignments.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds }))
-    const topic = {
-      name,
-      numPartitions: -1,
-      replicationFactor: -1,
-      assignments: chosen,
-      configs: [],
-    }
+    const topic = { name, numPartitions: -1, replicationFactor: -1, assignments: chosen, configs: [] }
     const [result] = await this.settle(this.controller.createTopics([topic]))
     assert.equal(result!.errorMessage, null)
   }
 
-  async reassign(
-    topic: string,
-    replicas: readonly number[] | null,
-    partition = 0,
-  ): Promise<CommandResult> {
-    return (
-      await this.settle(this.controller.alterReassignments([{ topic, partition, replicas }]))
-    )[0]!
+  async reassign(topic: string, replicas: readonly number[] | null, partition = 0): Promise<CommandResult> {
+    return (await this.settle(this.controller.alterReassignments([{ topic, partition, replicas }])))[0]!
   }
 
   partition(topic: string, index = 0): PartitionImage {
@@ -150,9 +119,7 @@ export class MovingCluster {
   async finish(): Promise<void> {
     for (let round = 0; round < 100; round++) {
       await this.pass(600)
-      const ids = [METADATA_LOG_ID, ...this.image.reassignments.keys()].filter(
-        (id) => this.stepOf(id) !== undefined,
-      )
+      const ids = [METADATA_LOG_ID, ...this.image.reassignments.keys()].filter((id) => this.stepOf(id) !== undefined)
       if (ids.length === 0) return
       for (const id of ids) await this.report(id)
     }

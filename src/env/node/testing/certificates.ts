@@ -17,9 +17,6 @@ export class TestAuthority {
   identity(name: string, names: readonly string[] = [], days = 1): TlsIdentity {
     const hosts = ['localhost', '127.0.0.1', ...names]
     const { certificate, key } = this.#authority.issue(name, { hosts, days })
-    return {
-      certificates: Buffer.from(`${certificate}${this.#authority.certificate}`),
-      key: Buffer.from(key),
-    }
+    return { certificates: Buffer.from(`${certificate}${this.#authority.certificate}`), key: Buffer.from(key) }
   }
 }

@@ -3,8 +3,7 @@
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto'
 
 export class IdentityProvider {
-  #keys: { readonly id: string; readonly publicKey: KeyObject; readonly privateKey: KeyObject }[] =
-    []
+  #keys: { readonly id: string; readonly publicKey: KeyObject; readonly privateKey: KeyObject }[] = []
 
   constructor() {
     this.rotate('first')
@@ -17,10 +16,7 @@ export class IdentityProvider {
 
   /** The key set as it is published. */
   get published(): Uint8Array {
-    const keys = this.#keys.map(({ id, publicKey }) => ({
-      ...publicKey.export({ format: 'jwk' }),
-      kid: id,
-    }))
+    const keys = this.#keys.map(({ id, publicKey }) => ({ ...publicKey.export({ format: 'jwk' }), kid: id }))
     return new TextEncoder().encode(JSON.stringify({ keys }))
   }
 
@@ -36,10 +32,7 @@ export class IdentityProvider {
     ]
       .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
       .join('.')
-    const signature = sign('sha256', Buffer.from(text), {
-      key: privateKey,
-      dsaEncoding: 'ieee-p1363',
-    })
+    const signature = sign('sha256', Buffer.from(text), { key: privateKey, dsaEncoding: 'ieee-p1363' })
     return `${text}.${signature.toString('base64url')}`
   }
 

@@ -12,8 +12,7 @@ export function loadWorkerHandler(): Promise<WorkerHandler<Trial, number>> {
   const kept: number[][] = []
   return Promise.resolve(async (trial) => {
     if (trial === 'throw') throw new Error('planted')
-    for (; trial !== 'count'; count++)
-      if (trial === 'grow') kept.push(new Array<number>(10_000).fill(count))
+    for (; trial !== 'count'; count++) if (trial === 'grow') kept.push(new Array<number>(10_000).fill(count))
     return ++count
   })
 }

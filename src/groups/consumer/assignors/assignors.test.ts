@@ -30,15 +30,8 @@ const subscribes = ({ topics }: AssignableMember, id: string): boolean =>
   [...topics].some(({ topicId }) => topicId === id)
 
 /** Members come and go, and topics are replaced by ones of other sizes. */
-function changed(
-  random: Random,
-  before: readonly AssignableMember[],
-  isMixed: boolean,
-): AssignableMember[] {
-  const topics = [...'tuvw'].map((topicId): AssignableTopic => ({
-    topicId,
-    partitionCount: 1 + below(random, 12),
-  }))
+function changed(random: Random, before: readonly AssignableMember[], isMixed: boolean): AssignableMember[] {
+  const topics = [...'tuvw'].map((topicId): AssignableTopic => ({ topicId, partitionCount: 1 + below(random, 12) }))
   const all = new Set(topics)
   return [...'abcdefgh']
     .filter(() => random() < 0.7)
@@ -55,12 +48,8 @@ test('uniform is balanced, and changes nothing when it runs again', () => {
   for (let step = 0; step < 300; step++) {
     members = run(assignUniformly, changed(random, members, step % 3 > 0))
     for (const { target } of members) {
-      const takers = members.filter((other) =>
-        target.some(({ topicId }) => subscribes(other, topicId)),
-      )
-      assert.ok(
-        takers.every((other) => partitionCountOf(target) <= partitionCountOf(other.target) + 1),
-      )
+      const takers = members.filter((other) => target.some(({ topicId }) => subscribes(other, topicId)))
+      assert.ok(takers.every((other) => partitionCountOf(target) <= partitionCountOf(other.target) + 1))
     }
     assert.ok(run(assignUniformly, members).every(({ target }, i) => target === members[i]!.target))
   }
@@ -75,26 +64,16 @@ test('with equal subscriptions, uniform keeps as many partitions in place as bal
     const existing = new Set(members.flatMap(({ target }) => keysOf(target)))
     const valid = before.map(({ target }) => keysOf(target).filter((key) => existing.has(key)))
     const share = Math.floor(existing.size / members.length)
-    const extra = Math.min(
-      existing.size % members.length,
-      valid.filter((keys) => keys.length > share).length,
-    )
+    const extra = Math.min(existing.size % members.length, valid.filter((keys) => keys.length > share).length)
     const best = valid.reduce((sum, keys) => sum + Math.min(share, keys.length), extra || 0)
-    const kept = members.flatMap(({ target }, i) =>
-      keysOf(target).filter((key) => valid[i]!.includes(key)),
-    )
+    const kept = members.flatMap(({ target }, i) => keysOf(target).filter((key) => valid[i]!.includes(key)))
     assert.equal(kept.length, best)
   }
 })
 
 test('among 1,000 members, a departure changes only the first few, and a return takes back what is not owned yet', () => {
   const topics = new Set([{ topicId: 't', partitionCount: 5_000 }])
-  const fresh = Array.from({ length: 1_000 }, (_, i) => ({
-    memberId: `m${i}`,
-    instanceId: null,
-    topics,
-    target: [],
-  }))
+  const fresh = Array.from({ length: 1_000 }, (_, i) => ({ memberId: `m${i}`, instanceId: null, topics, target: [] }))
   const all = run(assignUniformly, fresh)
   const rest = run(assignUniformly, all.slice(0, -1))
   const gained = rest.filter(({ target }, i) => target !== all[i]!.target)
@@ -103,15 +82,10 @@ test('among 1,000 members, a departure changes only the first few, and a return 
     ['m0', 'm1', 'm2', 'm3', 'm4'],
   )
   const owners = new Map(
-    all
-      .slice(0, -1)
-      .flatMap(({ memberId, target }) => keysOf(target).map((key) => [key, memberId])),
+    all.slice(0, -1).flatMap(({ memberId, target }) => keysOf(target).map((key) => [key, memberId])),
   )
   const members = [...rest, fresh.at(-1)!]
-  const back = assignUniformly({
-    members,
-    ownerOf: (topicId, partition) => owners.get(`${topicId}/${partition}`),
-  })
+  const back = assignUniformly({ members, ownerOf: (topicId, partition) => owners.get(`${topicId}/${partition}`) })
   assert.deepEqual(back.get('m999'), all.at(-1)!.target)
 })
 

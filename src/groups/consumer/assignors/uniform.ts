@@ -39,12 +39,7 @@ interface Slot {
 }
 
 export function assignUniformly(input: AssignorInput): Map<string, Assignment> {
-  const members = input.members.map((member, rank): Member => ({
-    input: member,
-    rank,
-    load: 0,
-    changed: undefined,
-  }))
+  const members = input.members.map((member, rank): Member => ({ input: member, rank, load: 0, changed: undefined }))
   const pools = poolsOf(members)
   const topics = pools.flatMap((pool) => pool.topics)
   const byId = new Map(topics.map((topic) => [topic.topicId, topic]))
@@ -98,11 +93,7 @@ function newPool(subscribers: readonly Member[]): Pool {
   return { partitionCount: 0, topics: [], shares, shareOf }
 }
 
-function keepPrevious(
-  member: Member,
-  topics: ReadonlyMap<string, Topic>,
-  { ownerOf }: AssignorInput,
-): void {
+function keepPrevious(member: Member, topics: ReadonlyMap<string, Topic>, { ownerOf }: AssignorInput): void {
   for (const { topicId, partitions } of member.input.target) {
     const topic = topics.get(topicId)
     const share = topic?.pool.shareOf.get(member)

@@ -40,11 +40,7 @@ export class ShareStateDouble implements ShareStatePort {
 
   readonly initialize: ShareStatePort['initialize'] = (_, stateEpoch, partitions) =>
     this.#change(stateEpoch, partitions, (one) => {
-      this.states.set(keyOf(one), {
-        stateEpoch,
-        startOffset: one.startOffset,
-        createTimestamp: ++this.#nowMs,
-      })
+      this.states.set(keyOf(one), { stateEpoch, startOffset: one.startOffset, createTimestamp: ++this.#nowMs })
     })
 
   readonly delete: ShareStatePort['delete'] = (_, stateEpoch, partitions) =>
@@ -70,8 +66,7 @@ export class ShareStateDouble implements ShareStatePort {
     return partitions.map((one) => {
       const state = this.states.get(keyOf(one))
       const isFenced =
-        state !== undefined &&
-        (state.stateEpoch > stateEpoch || state.createTimestamp !== one.createTimestamp)
+        state !== undefined && (state.stateEpoch > stateEpoch || state.createTimestamp !== one.createTimestamp)
       if (!isFenced && this.fails !== 'before') apply(one)
       const outcome = isFenced ? ErrorCode.FENCED_STATE_EPOCH : ErrorCode.NONE
       const errorCode = this.fails === undefined ? outcome : ErrorCode.COORDINATOR_NOT_AVAILABLE
@@ -108,24 +103,13 @@ export class ShareGroupRig {
       epoch = this.epochs.get(memberId) ?? 0,
       topics,
       rackId = null,
-    }: {
-      readonly rackId?: string | null
-      readonly epoch?: number
-      readonly topics?: readonly string[]
-    } = {},
+    }: { readonly rackId?: string | null; readonly epoch?: number; readonly topics?: readonly string[] } = {},
   ): Promise<ShareHeartbeatResponse> {
     const subscribedTopicNames = topics ?? (epoch === 0 ? ['t'] : null)
-    const request = {
-      groupId: 'g',
-      memberId,
-      memberEpoch: epoch,
-      rackId,
-      subscribedTopicNames,
-    }
+    const request = { groupId: 'g', memberId, memberEpoch: epoch, rackId, subscribedTopicNames }
     const context = { clientId: 'client', clientHost: '/127.0.0.1', apiVersion: 1 }
     const response = await this.#settle((host) => heartbeatShareGroup(host, request, context))
-    if (response instanceof GroupError)
-      return { errorCode: response.errorCode, memberEpoch: 0, heartbeatIntervalMs: 0 }
+    if (response instanceof GroupError) return { errorCode: response.errorCode, memberEpoch: 0, heartbeatIntervalMs: 0 }
     if (response.memberEpoch < 0) this.epochs.delete(memberId)
     else this.epochs.set(memberId, response.memberEpoch)
     return response
@@ -153,31 +137,21 @@ export class ShareGroupRig {
 
   /** From partition 0 on. Returns the first error. */
   async alter(topicName: string, offsets: readonly number[], isOfRestore = false): Promise<number> {
-    const topics = [
-      { topicName, topicId: this.rig.idOf(topicName), startOffsets: new Map(offsets.entries()) },
-    ]
-    const outcome = await this.#settle((host) =>
-      alterShareOffsets(host, 'g', topics, { isOfRestore }),
-    )
+    const topics = [{ topicName, topicId: this.rig.idOf(topicName), startOffsets: new Map(offsets.entries()) }]
+    const outcome = await this.#settle((host) => alterShareOffsets(host, 'g', topics, { isOfRestore }))
     return firstStateError(outcome)?.errorCode ?? 0
   }
 
   async deleteOffsets(topicName: string): Promise<number> {
     const topics = [{ topicName, topicId: this.rig.idOf(topicName) }]
-    return (
-      firstStateError(await this.#settle((host) => deleteShareOffsets(host, 'g', topics)))
-        ?.errorCode ?? 0
-    )
+    return firstStateError(await this.#settle((host) => deleteShareOffsets(host, 'g', topics)))?.errorCode ?? 0
   }
 
   /** By partition; undefined where the share coordinator has no state. */
   startOffsets(topic: string): (number | undefined)[] {
     const topicId = this.rig.idOf(topic)
     const length = this.rig.topics.get(topic) ?? 0
-    return Array.from(
-      { length },
-      (_, partition) => this.port.states.get(keyOf({ topicId, partition }))?.startOffset,
-    )
+    return Array.from({ length }, (_, partition) => this.port.states.get(keyOf({ topicId, partition }))?.startOffset)
   }
 
   async #settle<Result>(act: (host: GroupHost) => Promise<Result>): Promise<Result> {
