@@ -51,8 +51,13 @@ const directory = mkdtempSync(path.join(given.directory, 'chronik-bench-'))
 
 async function onStage(system: SystemName, use: (stage: Stage, cluster: Cluster) => Promise<void>): Promise<void> {
   const stage = new Stage({
-    ...{ system, nodes: NODES, directory, portBase: Number(given.port) },
-    ...{ seconds, warmupSeconds: 2 * seconds, backlogMegabytes: Number(given.megabytes) },
+    system,
+    nodes: NODES,
+    directory,
+    portBase: Number(given.port),
+    seconds,
+    warmupSeconds: 2 * seconds,
+    backlogMegabytes: Number(given.megabytes),
     slowest: () => NaN,
   })
   try {

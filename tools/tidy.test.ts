@@ -85,6 +85,7 @@ const canaries: Readonly<Record<string, readonly SourceFile[]>> = {
     { path: 'package-lock.json', text: ['"resolved": "https://regis', 'try.example.org/a"'].join('') },
   ],
   suppressions: [{ path: 'src/base/x.ts', text: ['// @ts-', 'ignore'].join('') }],
+  'literal-spreads': [{ path: 'src/base/x.ts', text: ['const a = { b, ...', '{ c, d } }'].join('') }],
   'module-state': [
     { path: 'src/base/x.ts', text: 'export let count = 0\n' },
     { path: 'src/base/y.ts', text: 'const seen = new Map<string, number>()\n' },

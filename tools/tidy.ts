@@ -199,6 +199,10 @@ const suppressions = lineRule(
   (line) => suppressed.exec(line)?.[0],
 )
 
+const literalSpreads = lineRule('literal-spreads', 'layout is left to the formatter', isCode, (line) =>
+  /\.\.\.\{/.test(line) ? 'spreads an object literal: write its properties in place' : undefined,
+)
+
 const mutableGlobal = /^(export\s+)?(let|var)\s/
 const globalCollection =
   /^(?:export\s+)?const\s+\w+(\s*:\s*[^=]+)?\s*=\s*(?:new\s+(?:Map|Set|WeakMap|WeakSet)\b|\[\]|\{\})/
@@ -398,6 +402,7 @@ export const rules: readonly Rule[] = [
   machinePaths,
   registryHosts,
   suppressions,
+  literalSpreads,
   moduleState,
   barrels,
   namesOnce,

@@ -5,8 +5,17 @@ import { othersOf } from './others.ts'
 
 test('the other nodes, those that were up first; not such that nobody can reach', () => {
   const node = (nodeId: number, up: boolean, http: string | null): NodeStatus => ({
-    ...{ nodeId, up, http, draining: false, rack: null, kafka: {} },
-    ...{ leaders: 0, replicas: 0, behind: 0, raft: null, bootId: null },
+    nodeId,
+    up,
+    http,
+    draining: false,
+    rack: null,
+    kafka: {},
+    leaders: 0,
+    replicas: 0,
+    behind: 0,
+    raft: null,
+    bootId: null,
   })
   const nodes = [node(1, true, 'a:1'), node(2, false, 'b:2'), node(3, true, 'c:3')]
   assert.deepEqual(othersOf({ nodeId: 1, nodes }), ['c:3', 'b:2'])

@@ -59,7 +59,8 @@ export class ChunkDraft {
     const { from, missed, crc, maxTimestampMs } = last.piece
     last.piece = {
       ...taken,
-      ...{ from, missed },
+      from,
+      missed,
       maxTimestampMs: Math.max(maxTimestampMs, taken.maxTimestampMs),
       crc: crc32c(batches, crc),
       isTransactional: isTransactional || last.piece.isTransactional,

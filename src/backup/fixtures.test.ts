@@ -34,14 +34,12 @@ const DELETED_ID = 'AAAAAAAAAAAAAAAAAAAAAw'
 const key = (first: number): Uint8Array => new Uint8Array(32).fill(first)
 const RECORDS: readonly MetadataRecord[] = [
   { type: 'cluster', clusterId: CLUSTER_ID },
-  {
-    ...{ type: 'topic', id: TOPIC_ID, name: 'orders', isInternal: false },
-    assignments: [[asNodeId(1)], [asNodeId(2)]],
-  },
+  { type: 'topic', id: TOPIC_ID, name: 'orders', isInternal: false, assignments: [[asNodeId(1)], [asNodeId(2)]] },
   { type: 'topicConfig', topicId: TOPIC_ID, name: 'retention.ms', value: '5' },
   {
-    ...{ type: 'user', name: 'alice' },
-    credentials: [{ ...{ mechanism: 1, iterations: 4096 }, salt: key(1), storedKey: key(2), serverKey: key(3) }],
+    type: 'user',
+    name: 'alice',
+    credentials: [{ mechanism: 1, iterations: 4096, salt: key(1), storedKey: key(2), serverKey: key(3) }],
   },
 ]
 const GROUPS = [
@@ -64,10 +62,7 @@ const SHARE_GROUP = {
   group: 'workers',
   isShareGroup: true,
   topics: [
-    {
-      ...{ name: 'orders', topicId: TOPIC_ID },
-      partitions: [{ partition: 0, offset: 4, leaderEpoch: 3, metadata: null }],
-    },
+    { name: 'orders', topicId: TOPIC_ID, partitions: [{ partition: 0, offset: 4, leaderEpoch: 3, metadata: null }] },
   ],
 }
 
@@ -84,7 +79,8 @@ async function write(store: ObjectStore): Promise<void> {
   const state = RECORDS.reduce(applyRecord, EMPTY_METADATA)
   const parts = new StateParts(new Sealer(KEY), env.random)
   parts.takeMetadata({
-    ...{ clusterId: CLUSTER_ID, offset: 1 },
+    clusterId: CLUSTER_ID,
+    offset: 1,
     open: encodeMetadataSnapshot(state, 'open'),
     secret: encodeMetadataSnapshot(state, 'secret'),
     deletedTopics: [DELETED_ID],

@@ -28,7 +28,10 @@ interface Base {
 
 const folderOf = (i: number): string => `backups/test/0176722560000${i}-000000000000/`
 const ORDERS = applyRecord(EMPTY_METADATA, {
-  ...{ type: 'topic', id: TOPIC_ID, name: 'orders', isInternal: false },
+  type: 'topic',
+  id: TOPIC_ID,
+  name: 'orders',
+  isInternal: false,
   assignments: [[asNodeId(1)]],
 })
 

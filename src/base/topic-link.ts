@@ -69,8 +69,15 @@ export const isStoppedForGood = ({ stopped }: PartitionLink): boolean =>
   stopped !== null && !stopped.startsWith(WAITING)
 
 export const unreportedPartition = (index: number): PartitionLink => ({
-  ...{ index, end: 0, copiedEnd: -1, sourceEnd: -1, missed: 0, mayLackTombstones: false },
-  ...{ stopped: null, epochs: [], anchor: null },
+  index,
+  end: 0,
+  copiedEnd: -1,
+  sourceEnd: -1,
+  missed: 0,
+  mayLackTombstones: false,
+  stopped: null,
+  epochs: [],
+  anchor: null,
 })
 
 /** The source's offsets beyond the copy, as of the last report. */

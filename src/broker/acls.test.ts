@@ -41,10 +41,7 @@ test('rules are made once, found by filters, and told when they are deleted', as
   const found = await client.send(DescribeAcls, 3, { ...match, resourceNameFilter: 'ordinary' })
   const { principal, host, permissionType } = read
   assert.deepEqual(found.resources, [
-    {
-      ...{ resourceType: 2, resourceName: 'ord', patternType: 4 },
-      acls: [{ principal, host, operation: 4, permissionType }],
-    },
+    { resourceType: 2, resourceName: 'ord', patternType: 4, acls: [{ principal, host, operation: 4, permissionType }] },
   ])
   const filters = [{ ...everything, operation: 4 }, everything]
   const deleted = await client.send(DeleteAcls, 3, { filters })

@@ -146,7 +146,9 @@ export class Broker {
     const users = () => controller.image
     this.passwords = new PasswordChecks(env, users)
     const logins = {
-      ...{ env, users, quietLog: shared.quietLog },
+      env,
+      users,
+      quietLog: shared.quietLog,
       passwords: this.passwords,
       tokenSecrets: this.#services.tokenSecrets,
     }

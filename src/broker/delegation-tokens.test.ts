@@ -20,7 +20,8 @@ async function tokensRig(t: TestContext, key = KEY) {
   const authorizer = new Recorder()
   authorizer.may = (_operation, resource) => resource !== AclResource.user && resource !== AclResource.delegationToken
   const rig = await rigFor(t, {
-    ...{ authorizer, listeners: [LISTENER, 'PLAINTEXT'] },
+    authorizer,
+    listeners: [LISTENER, 'PLAINTEXT'],
     configs: {
       'sasl.enabled.mechanisms': ['PLAIN', ...MECHANISMS].join(),
       'connection.failed.authentication.delay.ms': '0',
@@ -51,7 +52,10 @@ async function tokensRig(t: TestContext, key = KEY) {
 
 const create = (client: RawClient, more: object = {}) =>
   client.send(APIS.CreateDelegationToken, 3, {
-    ...{ ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: -1 },
+    ownerPrincipalType: null,
+    ownerPrincipalName: null,
+    renewers: [],
+    maxLifetimeMs: -1,
     ...more,
   })
 const renew = (client: RawClient, hmac: Uint8Array, renewPeriodMs = -1) =>
@@ -77,9 +81,7 @@ test('whoever has a token logs in under the name of its owner, and can make no o
     const connection = await withToken(made.tokenId, made.hmac, mechanism)
     await connection.request(APIS.Metadata, () => topics)
     assert.equal(authorizer.askers.at(-1)?.principal.name, 'alice')
-    const refused = await connection.request(APIS.CreateDelegationToken, () => ({
-      ...{ renewers: [], maxLifetimeMs: -1 },
-    }))
+    const refused = await connection.request(APIS.CreateDelegationToken, () => ({ renewers: [], maxLifetimeMs: -1 }))
     assert.equal(refused.errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
   }
   await assert.rejects(
@@ -100,7 +102,8 @@ test('the owner and the renewers say how long a token is good, within its greate
   const [alice, bob, carl] = [await as('alice'), await as('bob'), await as('carl')]
   const renewers = [{ principalType: 'User', principalName: 'bob' }]
   const { hmac, tokenId, issueTimestampMs, maxTimestampMs } = await create(alice, {
-    ...{ renewers, maxLifetimeMs: 2 * DAY_MS },
+    renewers,
+    maxLifetimeMs: 2 * DAY_MS,
   })
   assert.equal(maxTimestampMs, issueTimestampMs + 2 * DAY_MS)
   const longer = await renew(bob, hmac, Number.MAX_SAFE_INTEGER)

@@ -23,7 +23,9 @@ export interface OpenShareOptions
 export function openShare(options: OpenShareOptions): Share {
   const { env, longPolls, metrics, partitions } = options
   const share = new Share({
-    ...{ env, metrics, cluster: shareCluster(options) },
+    env,
+    metrics,
+    cluster: shareCluster(options),
     longPoll: (delayMs, callback) => {
       const deadline = longPolls.after(delayMs, callback)
       return () => longPolls.cancel(deadline)
@@ -44,14 +46,19 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
     if (topic === undefined) return undefined
     const configs = controller.topicConfigs(topic)
     return {
-      ...{ topicId: topic.id, name: topic.name, partitionCount: topic.partitions.length },
+      topicId: topic.id,
+      name: topic.name,
+      partitionCount: topic.partitions.length,
       acceptsDeadLetters: configs['errors.deadletterqueue.group.enable'],
       batchBytesMax: Math.min(configs['max.message.bytes'], configs['segment.bytes']),
     }
   }
   const stateTopic = (): ShareTopic | undefined => describe(internalTopic(controller.image, SHARE_STATE_TOPIC))
   return {
-    ...{ nodeId: host.nodeId, calls, stateTopic, shardOf: groupPartition },
+    nodeId: host.nodeId,
+    calls,
+    stateTopic,
+    shardOf: groupPartition,
     pausablePeers: () => {
       if (levelOf(controller.image) < Level.SHARE_PAUSES) return []
       const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)

@@ -65,7 +65,9 @@ export class PartitionShareSource implements ShareSource {
   read(from: number, maxBytes: number, readCommitted: boolean): SourceRead | Promise<SourceRead> {
     const bounds = { maxBytes, minOneBatch: true }
     const answer = this.#partition.fetch({
-      ...{ fetchOffset: asOffset(from), currentLeaderEpoch: -1, lastFetchedEpoch: -1 },
+      fetchOffset: asOffset(from),
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
       ...bounds,
       readCommitted,
     })

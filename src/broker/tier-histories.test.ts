@@ -28,7 +28,7 @@ import { TierLists } from '../tiering/tier-list.ts'
 const SEEDS = Number(process.env['HISTORY_SEEDS'] ?? 4)
 const TOPIC_ID = 'dG9waWMtaWQtb2YtMTZiIQ'
 const LOG = asLogId(`${TOPIC_ID}-0`)
-const LIMITS: TierLimits = { ...{ batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 } }
+const LIMITS: TierLimits = { batchBytes: 900, batchSegments: 3, listedSegments: 5, pageSegments: 3, garbage: 16 }
 const CONFIG = {
   ...resolveTopicConfigs({ staticBroker: new Map() }),
   'remote.storage.enable': true,
@@ -75,7 +75,10 @@ class World {
     const { hear, stateOf, change } = this.#register.node()
     replica.beforeRead = () => this.#step()
     const log = {
-      ...{ debug: () => {}, info: () => {}, warn: () => {}, child: () => log },
+      debug: () => {},
+      info: () => {},
+      warn: () => {},
+      child: () => log,
       error: (message: string, fields?: object) => void this.#errors.push(`${message} ${JSON.stringify(fields)}`),
     }
     const env = { ...this.#time, random: this.#random, log }
@@ -106,7 +109,9 @@ class World {
       topic: 'payments',
       config: CONFIG,
       log: {
-        ...{ id: LOG, bytes: 0, segments: () => replica.segments() },
+        id: LOG,
+        bytes: 0,
+        segments: () => replica.segments(),
         get role() {
           return replica.role
         },
@@ -121,14 +126,22 @@ class World {
     }
     const here = <T>(one: T): readonly T[] => (this.#isDeleted ? [] : [one])
     const copying = new Copying({
-      ...{ env, clusterId: 'cluster', store, lists, limits: LIMITS, metrics: new Metrics() },
+      env,
+      clusterId: 'cluster',
+      store,
+      lists,
+      limits: LIMITS,
+      metrics: new Metrics(),
       register: { stateOf, change },
       partitions: () => here({ topic: 'payments', log: replica, transactions: replica, copies: true }),
       bytesPerSecond: () => 1e6,
       isBusy: () => false,
     })
     const cleaner = new TierCleaner({
-      ...{ env, metadata, metrics: new Metrics(), bucket: { store, lists } },
+      env,
+      metadata,
+      metrics: new Metrics(),
+      bucket: { store, lists },
       replicas: () => here(cleaned),
       isController: () => this.#isCalm || this.#random.chance(0.5),
     })

@@ -9,8 +9,11 @@ import { rigFor } from './testing/requests.ts'
 const [SHA_256, SHA_512] = [1, 2]
 
 const upsertion = (name: string, mechanism: number, iterations = 4096) => ({
-  ...{ name, mechanism, iterations },
-  ...{ salt: Buffer.from('salt'), saltedPassword: Buffer.alloc(32, 7) },
+  name,
+  mechanism,
+  iterations,
+  salt: Buffer.from('salt'),
+  saltedPassword: Buffer.alloc(32, 7),
 })
 
 async function usersRig(...[t, options]: Parameters<typeof rigFor>) {
@@ -103,8 +106,14 @@ test('the log says who changed which users, and nothing of their passwords', asy
   await alter([upsertion('alice', SHA_256), upsertion('bob', SHA_256, 1)])
   const lines = info.mock.calls.map((call): readonly unknown[] => call.arguments)
   const fields = {
-    ...{ event: 'access', action: 'user.upsert', outcome: 'done', by: 'User:ANONYMOUS' },
-    ...{ host: '127.0.0.1', via: 'kafka', listener: 'PLAINTEXT', clientId: 'test' },
+    event: 'access',
+    action: 'user.upsert',
+    outcome: 'done',
+    by: 'User:ANONYMOUS',
+    host: '127.0.0.1',
+    via: 'kafka',
+    listener: 'PLAINTEXT',
+    clientId: 'test',
   }
   const users = 'alice (SCRAM-SHA-256)'
   assert.deepEqual(lines, [['SCRAM credentials set', { ...fields, count: 1, users }]])

@@ -78,7 +78,8 @@ export class VoterSteps {
   #setMetadataLearners(): void {
     const { node, controller } = this.#options
     const members = Array.from(controller.image.members.values(), ({ nodeId, directoryId }) => ({
-      ...{ nodeId, directoryId },
+      nodeId,
+      directoryId,
     }))
     node.get(METADATA_LOG_ID)?.peers.setStandingLearners(members)
   }

@@ -7,7 +7,11 @@ import type { Break } from './journal.ts'
 import { leaderSpans, timelineOf } from './timeline.ts'
 
 const seen = (atMs: number, node: number, partition: number, leader: number, epoch: number): Seen => ({
-  ...{ atMs, node, partition, leader, epoch },
+  atMs,
+  node,
+  partition,
+  leader,
+  epoch,
   replicas: [1, 2, 3],
   isr: [1, 2, 3],
 })
@@ -34,7 +38,13 @@ const log = [
 ]
 
 const acknowledged = (partition: number, sentMs: number, settledMs: number): Delivery => ({
-  ...{ n: sentMs, partition, sentMs, settledMs, outcome: 'ok', offset: 0, text: '' },
+  n: sentMs,
+  partition,
+  sentMs,
+  settledMs,
+  outcome: 'ok',
+  offset: 0,
+  text: '',
 })
 
 test('a failover lasts until the last partition has a leader, and acknowledges', () => {

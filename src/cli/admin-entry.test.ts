@@ -62,7 +62,7 @@ test('a password is not sent in plain text to another machine, unless somebody w
 
 test('addresses may be as browsers show them', () => {
   const addresses = [there, { host: '::1', port: 1 }]
-  assert.deepEqual(httpAddresses('https://10.0.0.1:6092/, HTTPS://[::1]:1', 'x'), { ...{ addresses, scheme: 'https' } })
+  assert.deepEqual(httpAddresses('https://10.0.0.1:6092/, HTTPS://[::1]:1', 'x'), { addresses, scheme: 'https' })
   assert.throws(() => httpAddresses('https://a:1,b:1', 'x'), /the same scheme/)
   assert.match(encryptionHint('EPROTO wrong version number'), /does that port use TLS/)
 })

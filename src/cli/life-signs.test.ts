@@ -81,7 +81,10 @@ test('the first machine of a new cluster is ready before the others are there', 
   const start = (nodeId: number, env: Env, onReadiness?: LifeSigns['follow']): Promise<Chronik> => {
     const host = `n${nodeId}`
     return Chronik.start({
-      ...{ env, nodeId, dataDir: '/data', listeners: [{ name: 'PLAINTEXT', host, port: 9092 }] },
+      env,
+      nodeId,
+      dataDir: '/data',
+      listeners: [{ name: 'PLAINTEXT', host, port: 9092 }],
       cluster: { raft: { host, port: 9192 }, peers, secret: 'known to all nodes of this test' },
       ...(onReadiness === undefined ? {} : { onReadiness }),
     })

@@ -14,7 +14,9 @@ test('a login as Java writes it, and as librdkafka does', () => {
   const simple = { 'sasl.username': 'alice', 'sasl.password': login.password }
   assert.deepEqual(read({ ...mechanism, ...simple }), login)
   assert.deepEqual(read({ 'sasl.jaas.config': `${SCRAM}\n  username=a\n  password='b c' ;` }), {
-    ...{ mechanism: 'SCRAM-SHA-512', user: 'a', password: 'b c' },
+    mechanism: 'SCRAM-SHA-512',
+    user: 'a',
+    password: 'b c',
   })
 })
 

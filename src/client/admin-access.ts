@@ -31,8 +31,13 @@ export function findAccessRules(cluster: Cluster, filter: AccessRuleFilter): Pro
     throwIfError(answer.errorCode, 'list ACLs', answer.errorMessage)
     return answer.resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
       acls.map(({ principal, host, operation, permissionType: permission }) => ({
-        ...{ resourceType, resourceName, patternType },
-        ...{ principal, host, operation, permission },
+        resourceType,
+        resourceName,
+        patternType,
+        principal,
+        host,
+        operation,
+        permission,
       })),
     )
   })

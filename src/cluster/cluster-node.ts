@@ -108,7 +108,9 @@ export class ClusterNode {
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
     this.#levels = new PeerLevels({ ...env, calls: this.calls, own })
     this.stopOrder = new StopOrder({
-      ...{ nodeId, peers: () => this.#peers, calls: this.calls },
+      nodeId,
+      peers: () => this.#peers,
+      calls: this.calls,
       isUp: (peer) => this.isUp(peer),
       bootIdOf: (peer) => this.bootIdOf(peer),
       lastCallOf: (peer) => this.#levels.of(peer)?.lastCall,

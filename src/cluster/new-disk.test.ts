@@ -7,8 +7,13 @@ import type { FormationStatus } from './formation-status.ts'
 import { newDiskStep } from './new-disk.ts'
 
 const WHOLE: FormationStatus = {
-  ...{ version: 1, peers: '', lost: false, formed: null },
-  ...{ whole: true, replaced: [], asks: null },
+  version: 1,
+  peers: '',
+  lost: false,
+  formed: null,
+  whole: true,
+  replaced: [],
+  asks: null,
 }
 const HURT = { ...WHOLE, whole: false }
 const knowing = (...replaced: string[]): FormationStatus => ({ ...WHOLE, replaced })
@@ -17,7 +22,11 @@ const knowing = (...replaced: string[]): FormationStatus => ({ ...WHOLE, replace
 function step(lost: string | undefined, ...others: (FormationStatus | undefined)[]) {
   const said = others.map((status, i) => [asNodeId(i + 2), status] as const)
   return newDiskStep({
-    ...{ nodeId: asNodeId(1), own: 'new', voter: 'old', lost, lossAccepted: false },
+    nodeId: asNodeId(1),
+    own: 'new',
+    voter: 'old',
+    lost,
+    lossAccepted: false,
     others: new Map(said),
   })
 }
@@ -56,6 +65,6 @@ test('it asks, and has the place once all know of it; also where it began before
   const some = step('old', knowing('old+1.new'), WHOLE)
   assert.deepEqual(some, asks('old+1.new', '3'))
   const all = step('old', knowing('old+1.new', 'x+1.y'), knowing('old+1.new'))
-  assert.deepEqual(all, { ...{ kind: 'accepted', as: 'old+1.new' }, known: ['old+1.new', 'x+1.y', 'old+1.new'] })
+  assert.deepEqual(all, { kind: 'accepted', as: 'old+1.new', known: ['old+1.new', 'x+1.y', 'old+1.new'] })
   assert.deepEqual(step('old+1.x', knowing('old+1.x'), WHOLE), asks('old+2.new', '2, 3'))
 })

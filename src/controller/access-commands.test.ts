@@ -18,8 +18,13 @@ test('no ACL is written before every node can read it, nor beyond the limits', a
     },
   })
   const rule = {
-    ...{ resourceType: 2, resourceName: 't', patternType: 3 },
-    ...{ principal: 'User:a', host: '*', operation: 3, permission: 3 },
+    resourceType: 2,
+    resourceName: 't',
+    patternType: 3,
+    principal: 'User:a',
+    host: '*',
+    operation: 3,
+    permission: 3,
   }
   const [refused] = await commands.createAccessRules([rule])
   assert.equal(refused?.errorCode, ErrorCode.UNSUPPORTED_VERSION)

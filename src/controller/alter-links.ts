@@ -115,8 +115,14 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
   const response = created.response[0]!
   if (response.errorCode !== ErrorCode.NONE) return { changes: [], response }
   const { changes } = stored(response.topicId, {
-    ...{ sourceClusterId, sourceTopicId, generation: 0, sequence: 0, phase: LinkPhase.linked },
-    ...{ reportedAtMs: Math.floor(context.nowMs), leaseMs: 0, caughtUpAtMs: -1 },
+    sourceClusterId,
+    sourceTopicId,
+    generation: 0,
+    sequence: 0,
+    phase: LinkPhase.linked,
+    reportedAtMs: Math.floor(context.nowMs),
+    leaseMs: 0,
+    caughtUpAtMs: -1,
     createdAtMs: Math.floor(context.nowMs),
   })
   return { changes: [...created.changes, ...changes], response }

@@ -15,14 +15,30 @@ const ANSWER = '{"version":1,"result":[{"errorCode":124,"errorMessage":"m"}],"of
 
 test('alterLinks keeps the bytes of level 14', () => {
   const partition = {
-    ...{ index: 7, end: 9, copiedEnd: 8, sourceEnd: 10, missed: 11, mayLackTombstones: true },
-    ...{ stopped: 'é', epochs: [{ epoch: 12, startOffset: 13 }] },
+    index: 7,
+    end: 9,
+    copiedEnd: 8,
+    sourceEnd: 10,
+    missed: 11,
+    mayLackTombstones: true,
+    stopped: 'é',
+    epochs: [{ epoch: 12, startOffset: 13 }],
     anchor: { offset: 14, crc: 15, recordCount: 16 },
   }
   const change: LinkChange = {
-    ...{ action: LinkAction.endCopy, name: 'a', topicId: 't', generation: 1, sequence: 2 },
-    ...{ sourceClusterId: 'c', sourceTopicId: 's', partitionCount: 3, replicationFactor: 4 },
-    ...{ configs: [{ name: 'n', value: 'v' }], leaseMs: 5, lagMs: 6, partitions: [partition] },
+    action: LinkAction.endCopy,
+    name: 'a',
+    topicId: 't',
+    generation: 1,
+    sequence: 2,
+    sourceClusterId: 'c',
+    sourceTopicId: 's',
+    partitionCount: 3,
+    replicationFactor: 4,
+    configs: [{ name: 'n', value: 'v' }],
+    leaseMs: 5,
+    lagMs: 6,
+    partitions: [partition],
   }
   const call = { name: 'alterLinks' as const, args: [[change]] }
   const answer = { result: [failed('FENCED_STATE_EPOCH', 'm')], offset: 17 }
@@ -31,8 +47,13 @@ test('alterLinks keeps the bytes of level 14', () => {
   assert.equal(Buffer.from(encodeAnswer(answer)).toString(), ANSWER)
   assert.deepEqual(decodeAnswer(Buffer.from(ANSWER)), answer)
   assert.deepEqual(LinkAction, {
-    ...{ create: 0, claim: 1, update: 2, report: 3 },
-    ...{ beginPromotion: 4, finishPromotion: 5, endCopy: 6 },
+    create: 0,
+    claim: 1,
+    update: 2,
+    report: 3,
+    beginPromotion: 4,
+    finishPromotion: 5,
+    endCopy: 6,
     reportProblems: 7,
   })
 })

@@ -12,11 +12,17 @@ import { openController } from './testing/controller-double.ts'
 const TIERED = { name: 'remote.storage.enable', value: 'true' }
 
 const tier = (manifest: string, end = 100): Omit<TierState, 'epoch'> => ({
-  ...{ manifest, start: asOffset(0), segments: 1, bytes: 1000 },
+  manifest,
+  start: asOffset(0),
+  segments: 1,
+  bytes: 1000,
   end: { epoch: asLeaderEpoch(1), offset: asOffset(end) },
 })
 const change = (log: LogId, before: string | null, to: string | null, epoch = 1): TierChange => ({
-  ...{ log, before, epoch: asLeaderEpoch(epoch), to: to === null ? null : tier(to) },
+  log,
+  before,
+  epoch: asLeaderEpoch(epoch),
+  to: to === null ? null : tier(to),
 })
 
 async function open() {

@@ -171,7 +171,11 @@ export class Controller implements MetadataView {
       },
     })
     this.#reassignments = new ReassignmentDriver({
-      ...{ env, nodeId, log, machine: this.#machine, configs: () => this.brokerConfigs() },
+      env,
+      nodeId,
+      log,
+      machine: this.#machine,
+      configs: () => this.brokerConfigs(),
       health: { isUp, isReachable: (node) => buildOf(node) !== undefined },
     })
   }

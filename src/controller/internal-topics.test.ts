@@ -7,8 +7,11 @@ import { TRANSACTIONS_TOPIC } from './metadata-image.ts'
 import { openController } from './testing/controller-double.ts'
 
 const topic = (name: string, configs: ConfigText[] = []) => ({
-  ...{ name, configs, assignments: [] },
-  ...{ numPartitions: 1, replicationFactor: 1 },
+  name,
+  configs,
+  assignments: [],
+  numPartitions: 1,
+  replicationFactor: 1,
 })
 
 test('internal topics are created with the configs that their coordinators need', async () => {

@@ -91,8 +91,11 @@ const ACCESS_RULES: readonly MetadataRecord[] = [
 ]
 const key = (first: number): Uint8Array => new Uint8Array(64).fill(first)
 const credential = (mechanism: number) => ({
-  ...{ mechanism, iterations: 4096 + mechanism },
-  ...{ salt: key(mechanism), storedKey: key(7), serverKey: key(8) },
+  mechanism,
+  iterations: 4096 + mechanism,
+  salt: key(mechanism),
+  storedKey: key(7),
+  serverKey: key(8),
 })
 const USERS: readonly MetadataRecord[] = [
   { type: 'decoySeed', seed: key(1).slice(32) },
@@ -104,9 +107,12 @@ const USERS: readonly MetadataRecord[] = [
 ]
 const principal = (name: string) => ({ type: 'User', name })
 const token = {
-  ...{ owner: principal('älice'), requester: principal('bob') },
+  owner: principal('älice'),
+  requester: principal('bob'),
   renewers: [principal('CN=carl,O=example'), principal('bob')],
-  ...{ madeMs: 1_800_000_000_000, expiresMs: 1_800_000_000_005, endsMs: Number.MAX_SAFE_INTEGER },
+  madeMs: 1_800_000_000_000,
+  expiresMs: 1_800_000_000_005,
+  endsMs: Number.MAX_SAFE_INTEGER,
 }
 /** One that is renewed, and one that is gone. */
 const TOKENS: readonly MetadataRecord[] = [
@@ -140,12 +146,20 @@ const QUOTAS: readonly MetadataRecord[] = [
 ]
 
 const tierOf = (topic: number, partition: number, manifest: string | null, segments = 0): MetadataRecord => ({
-  ...{ type: 'tier', topicId: ID(topic), partition, manifest },
+  type: 'tier',
+  topicId: ID(topic),
+  partition,
+  manifest,
   tier:
     segments === 0
       ? null
       : {
-          ...{ epoch: 7, start: 5, endEpoch: 6, endOffset: 2 ** 40 + 77, segments, bytes: 2 ** 41 },
+          epoch: 7,
+          start: 5,
+          endEpoch: 6,
+          endOffset: 2 ** 40 + 77,
+          segments,
+          bytes: 2 ** 41,
           endedAt: segments === 3 ? 2 ** 40 : -1,
         },
 })
@@ -184,14 +198,26 @@ const GROUP_CONFIGS: readonly MetadataRecord[] = [
 ]
 
 const LINK = {
-  ...{ type: 'topicLink' as const, topicId: [...STATE.topicsById.keys()].toSorted()[0]! },
-  ...{ sourceClusterId: 'söurce', sourceTopicId: 'AQIDBAUGBwgJCgsMDQ4PEA', generation: 3, phase: 0 },
-  ...{ reportedAtMs: 1_767_225_600_000, leaseMs: 12_000, caughtUpAtMs: 1_767_225_599_000 },
+  type: 'topicLink' as const,
+  topicId: [...STATE.topicsById.keys()].toSorted()[0]!,
+  sourceClusterId: 'söurce',
+  sourceTopicId: 'AQIDBAUGBwgJCgsMDQ4PEA',
+  generation: 3,
+  phase: 0,
+  reportedAtMs: 1_767_225_600_000,
+  leaseMs: 12_000,
+  caughtUpAtMs: 1_767_225_599_000,
   createdAtMs: 1_767_225_000_000,
 } as const
 const LINKED_PARTITION = {
-  ...{ index: 0, end: 2 ** 40, sourceEnd: 2 ** 41, missed: 5, mayLackTombstones: true },
-  ...{ copiedEnd: -1, stopped: 'diverged', epochs: [{ epoch: 7, startOffset: 9 }] },
+  index: 0,
+  end: 2 ** 40,
+  sourceEnd: 2 ** 41,
+  missed: 5,
+  mayLackTombstones: true,
+  copiedEnd: -1,
+  stopped: 'diverged',
+  epochs: [{ epoch: 7, startOffset: 9 }],
   anchor: { offset: 11, crc: 0xfedc_ba98, recordCount: 2 },
 }
 const LINKS: readonly MetadataRecord[] = [

@@ -11,9 +11,14 @@ import { EMPTY_METADATA } from './metadata-state.ts'
 import { openController } from './testing/controller-double.ts'
 
 const change = (partition: number, before: string | null, to: string): TierChange => ({
-  ...{ log: asLogId(`t-${partition}`), before, epoch: asLeaderEpoch(1) },
+  log: asLogId(`t-${partition}`),
+  before,
+  epoch: asLeaderEpoch(1),
   to: {
-    ...{ manifest: to, start: asOffset(0), segments: 1, bytes: 1 },
+    manifest: to,
+    start: asOffset(0),
+    segments: 1,
+    bytes: 1,
     end: { epoch: asLeaderEpoch(1), offset: asOffset(1) },
   },
 })

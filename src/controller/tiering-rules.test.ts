@@ -24,7 +24,8 @@ async function open(options: Parameters<typeof openController>[0] = WITH_STORE) 
   /** Null: the config is deleted. */
   const alter = async (resourceName: string, changes: Configs): Promise<string> => {
     const configs = Object.entries(changes).map(([name, value]) => ({
-      ...{ name, value },
+      name,
+      value,
       configOperation: value === null ? ConfigOperation.delete : ConfigOperation.set,
     }))
     const resource = { resourceType: ResourceType.topic, resourceName, configs }
@@ -90,7 +91,8 @@ test('no more stays on disk than is kept at all, whichever of the two changes', 
   await controller.alterConfigs([{ resourceType: ResourceType.broker, resourceName: '', configs }])
   const resources = (value: string) => [
     {
-      ...{ resourceType: ResourceType.topic, resourceName: 'a' },
+      resourceType: ResourceType.topic,
+      resourceName: 'a',
       configs: [
         { name: 'remote.storage.enable', value: 'true' },
         { name: 'local.retention.ms', value },
@@ -119,8 +121,10 @@ test('tiering ends when somebody says that the bucket is emptied, and copying wh
 test('a replica keeps what the topic says, and at most what is kept at all', () => {
   const of = (local: number, total: number): number =>
     localRetentionOf({
-      ...{ 'local.retention.ms': local, 'retention.ms': total },
-      ...{ 'local.retention.bytes': local, 'retention.bytes': total },
+      'local.retention.ms': local,
+      'retention.ms': total,
+      'local.retention.bytes': local,
+      'retention.bytes': total,
     }).ms
   assert.deepEqual([of(-2, 7), of(-2, -1), of(5, 7), of(7, 5), of(5, -1)], [7, -1, 5, 5, 5])
   assert.deepEqual([of(-1, 7), of(-1, -1), of(0, 7)], [7, -1, 0])

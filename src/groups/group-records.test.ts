@@ -47,8 +47,12 @@ test('keys and values are laid out as in Kafka', () => {
 
 test('an offset that a cluster link has copied keeps its bytes', () => {
   const entry = {
-    ...{ offset: 7, leaderEpoch: LINKED_OFFSET_EPOCH, metadata: 'm', commitTimestampMs: 9 },
-    ...{ expireTimestampMs: -1, topicId: 'BQUFBQUFBQUFBQUFBQUFBQ' },
+    offset: 7,
+    leaderEpoch: LINKED_OFFSET_EPOCH,
+    metadata: 'm',
+    commitTimestampMs: 9,
+    expireTimestampMs: -1,
+    topicId: 'BQUFBQUFBQUFBQUFBQUFBQ',
   }
   const record = { type: 'offset', group: 'g', topic: 't', partition: 3, entry } as const
   const stored = '00040000000000000007fffffffe026d0000000000000009010010' + '05'.repeat(16)

@@ -42,7 +42,8 @@ export class GroupShard {
   constructor(options: GroupShardOptions) {
     const { env, log } = options
     this.#shard = new CoordinatorShard<ShardRecord>({
-      ...{ env, log },
+      env,
+      log,
       commitTimeoutMs: () => options.configs()['offsets.commit.timeout.ms'],
       state: {
         encode: encodeShardRecord,

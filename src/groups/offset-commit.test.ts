@@ -13,12 +13,17 @@ test('a topic that the node hears of while it commits takes the right to commit,
   const partition = { partitionIndex: 0, committedOffset: 1, committedMetadata: null }
   const partitions = [{ ...partition, committedLeaderEpoch: -1 }]
   const request = {
-    ...{ groupId: 'g', memberId: '', groupInstanceId: null },
-    ...{ generationIdOrMemberEpoch: -1, retentionTimeMs: -1 },
+    groupId: 'g',
+    memberId: '',
+    groupInstanceId: null,
+    generationIdOrMemberEpoch: -1,
+    retentionTimeMs: -1,
     topics: ['open', 'closed'].map((name) => ({ name: '', topicId: rig.idOf(name), partitions })),
   }
   const { topics } = await rig.coordinator.offsetCommit(request, {
-    ...{ clientId: '', clientHost: '', apiVersion: 10 },
+    clientId: '',
+    clientHost: '',
+    apiVersion: 10,
     mayCommit: (topic) => topic === 'open',
   })
   assert.deepEqual(
@@ -41,7 +46,10 @@ test('a leader epoch is stored unless it may come from another cluster and would
     const partition = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch }
     const topics = [{ name, partitions: [{ ...partition, committedMetadata: null }] }]
     const { topics: answers } = await rig.commit({
-      ...{ groupId, memberId: id, generationIdOrMemberEpoch: generation, topics },
+      groupId,
+      memberId: id,
+      generationIdOrMemberEpoch: generation,
+      topics,
     })
     assert.equal(answers[0]?.partitions[0]?.errorCode, ErrorCode.NONE)
     const fetched = await rig.fetch({ groupId, topics: null }, 7)

@@ -59,7 +59,8 @@ export async function commitTransactionalOffsets(
     join = { guard, position: joined.position }
   }
   return appendOffsets({ ...request, retentionTimeMs: -1 }, context, host, {
-    ...{ byId, isTransactional: true },
+    byId,
+    isTransactional: true,
     append: (commit) => appendInTransaction(shard, commit, { request, appender, join }),
   })
 }

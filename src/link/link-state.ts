@@ -16,9 +16,17 @@ import { type LinkedTopic, LinkError } from './link-types.ts'
 const REQUEST_WEIGHT_MAX = 2_000
 
 const UNUSED_FIELDS = {
-  ...{ topicId: ZERO_UUID, generation: 0, sequence: 0, leaseMs: 0, lagMs: -1, partitions: [] },
-  ...{ sourceClusterId: '', sourceTopicId: ZERO_UUID },
-  ...{ partitionCount: 0, replicationFactor: -1, configs: [] },
+  topicId: ZERO_UUID,
+  generation: 0,
+  sequence: 0,
+  leaseMs: 0,
+  lagMs: -1,
+  partitions: [],
+  sourceClusterId: '',
+  sourceTopicId: ZERO_UUID,
+  partitionCount: 0,
+  replicationFactor: -1,
+  configs: [],
 }
 
 export type AskedChange = Pick<LinkChange, 'action' | 'name'> & Partial<LinkChange>

@@ -48,9 +48,7 @@ function refuse({ server }: SimS3, methods: readonly string[]): void {
 
 test('a store is checked once, and only old probes are removed', () =>
   withWorld(async ({ s3, store, env }) => {
-    const object = (ageMs: number) => ({
-      ...{ bytes: new Uint8Array(1), headers: {}, modifiedMs: env.clock.nowMs() - ageMs },
-    })
+    const object = (ageMs: number) => ({ bytes: new Uint8Array(1), headers: {}, modifiedMs: env.clock.nowMs() - ageMs })
     const kept = [`${PROBE_FOLDER}${'1'.repeat(32)}`, `${PROBE_FOLDER}foreign`]
     s3.server.objects.set(`${PROBE_FOLDER}${'0'.repeat(32)}`, object(25 * HOUR_MS))
     s3.server.objects.set(kept[0]!, object(HOUR_MS)).set(kept[1]!, object(25 * HOUR_MS))

@@ -121,7 +121,9 @@ export class DirectoryStore implements ObjectStore {
     return this.#doing('list objects', async () => {
       await this.#checkRoot()
       const { objects, more } = await listDirectory(this.#disk, {
-        ...{ root: this.#root, prefix, after },
+        root: this.#root,
+        prefix,
+        after,
         pageObjects: this.#pageObjects,
       })
       // If the file system went away meanwhile, the listing lacks what was not visited yet.

@@ -37,7 +37,9 @@ export async function openObjectStore(
   ])
   const client = new S3Client({ ...s3OptionsOf(configs, address), authorities }, keys, env)
   return new CheckedStore({
-    ...{ store: new S3Store(client), env, probePrefix },
+    store: new S3Store(client),
+    env,
+    probePrefix,
     warnings: () => (client.hasIgnoredRange ? [IGNORED_RANGE] : []),
     abortAbandonedUploads: (folder) => abortAbandonedUploads(client, folder),
   })
@@ -52,7 +54,10 @@ export function s3OptionsOf(
   const isAws = /\.amazonaws\.com(\.cn)?$/.test(new URL(endpoint).hostname)
   const [addressing, checksum] = [configs['chronik.s3.addressing'], configs['chronik.s3.checksum']]
   return {
-    ...{ endpoint, region, bucket, prefix },
+    endpoint,
+    region,
+    bucket,
+    prefix,
     // No certificate is for a bucket whose name has dots.
     isInPath: addressing === 'auto' ? !isAws || bucket.includes('.') : addressing === 'path',
     checksum: checksum === 'auto' ? (isAws ? 'crc32c' : 'md5') : checksum,
@@ -62,7 +67,8 @@ export function s3OptionsOf(
       'x-amz-storage-class': configs['chronik.s3.storage.class'],
     }),
     usesProxy: configs['chronik.s3.proxy.enable'],
-    ...{ partBytes: PART_BYTES, pageObjects: PAGE_OBJECTS },
+    partBytes: PART_BYTES,
+    pageObjects: PAGE_OBJECTS,
   }
 }
 
@@ -88,7 +94,9 @@ async function keySourceOf(
   if (roleArn !== '') {
     const { keysOfWebIdentity } = await import('./s3-web-identity.ts')
     const identity = {
-      ...{ roleArn, authorities, usesProxy: configs['chronik.s3.proxy.enable'] },
+      roleArn,
+      authorities,
+      usesProxy: configs['chronik.s3.proxy.enable'],
       endpoint: configs['chronik.s3.sts.endpoint'] || awsEndpoint('sts', regionOf(configs)),
       tokenFile: configs['chronik.s3.web.identity.token.file'],
     }

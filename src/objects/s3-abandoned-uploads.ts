@@ -22,7 +22,9 @@ export async function abortAbandonedUploads(client: S3Client, folder: string): P
   let aborted = 0
   for (let page = 0; page < PAGES_MAX; page++) {
     const { headers, body } = await client.send({
-      ...{ doing: 'list multipart uploads', method: 'GET', bytesMax: LIST_BYTES_MAX },
+      doing: 'list multipart uploads',
+      method: 'GET',
+      bytesMax: LIST_BYTES_MAX,
       query: { uploads: '', prefix, ...markers },
       result: 'ListMultipartUploadsResult',
     })

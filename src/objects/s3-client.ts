@@ -120,7 +120,9 @@ export class S3Client {
     const { bucket, isInPath, prefix, region, authorities, usesProxy = false } = this.options
     const key = name === undefined ? '' : `${prefix}${name}`
     const target = {
-      ...{ method, headers, host: this.#host },
+      method,
+      headers,
+      host: this.#host,
       path: encodedPath(`${isInPath ? `/${bucket}` : ''}/${key}`),
       query: encodedQuery(query),
       payload: typeof body === 'object' ? UNSIGNED_PAYLOAD : sha256(body ?? ''),

@@ -34,7 +34,10 @@ export class S3Deletion {
     const { prefix } = this.#client.options
     const body = deletionOf(names.map((name) => `${prefix}${name}`))
     const outcome = await this.#client.trySend({
-      ...{ doing: `delete ${names.length} objects`, method: 'POST', query: { delete: '' }, body },
+      doing: `delete ${names.length} objects`,
+      method: 'POST',
+      query: { delete: '' },
+      body,
       // Most stores ask for this one, whatever others they know.
       headers: { 'content-md5': createHash('md5').update(body).digest('base64') },
       bytesMax: 1024 * AT_ONCE,

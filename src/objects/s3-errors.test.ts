@@ -15,7 +15,8 @@ const READ = { doing: 'read a', method: 'GET' }
 const PLACE = { bucket: 'bucket', endpoint: 'https://s3', region: 'here' }
 
 const answer = (status: number, text: string, headers = {}): SimAnswer => ({
-  ...{ status, headers },
+  status,
+  headers,
   body: new TextEncoder().encode(text),
 })
 

@@ -63,7 +63,10 @@ export class S3Listing {
   async #page(query: Readonly<Record<string, string>>): Promise<S3ListPage> {
     let page: S3ListPage | undefined
     const answer = await this.#client.send({
-      ...{ doing: 'list objects', method: 'GET', query, bytesMax: LIST_BYTES_MAX },
+      doing: 'list objects',
+      method: 'GET',
+      query,
+      bytesMax: LIST_BYTES_MAX,
       result: 'ListBucketResult',
       defectOf: ({ body }) => {
         const read = readListPage(new TextDecoder().decode(body), query['prefix'] ?? '')

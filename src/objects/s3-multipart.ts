@@ -16,7 +16,10 @@ export async function putInParts(client: S3Client, name: string, body: ObjectBod
   const { checksum, headers, partBytes } = client.options
   const doing = `write ${name}`
   const begun = await client.send({
-    ...{ doing, method: 'POST', name, query: { uploads: '' } },
+    doing,
+    method: 'POST',
+    name,
+    query: { uploads: '' },
     headers: { ...headers, ...(checksum === 'crc32c' ? { 'x-amz-checksum-algorithm': 'CRC32C' } : {}) },
     defectOf: (answer) => (uploadIdOf(answer) === '' ? 'it is not a complete result with an UploadId' : undefined),
   })
@@ -28,7 +31,10 @@ export async function putInParts(client: S3Client, name: string, body: ObjectBod
       const sum = await checksumOf(body, range, checksum)
       const number = parts.length + 1
       const answer = await client.send({
-        ...{ doing, method: 'PUT', name, headers: sum.headers },
+        doing,
+        method: 'PUT',
+        name,
+        headers: sum.headers,
         defectOf: (part) => (part.headers['etag'] ? undefined : 'it has no ETag'),
         query: { partNumber: String(number), uploadId },
         body: { bytes: range.to - range.from, pieces: () => chunksOf(body, range) },

@@ -16,7 +16,9 @@ export interface ObjectHead {
 /** HeadObject. Undefined if there is no such object. */
 export async function headObject(client: S3Client, name: string, doing: string): Promise<ObjectHead | undefined> {
   const outcome = await client.trySend({
-    ...{ doing, method: 'HEAD', name },
+    doing,
+    method: 'HEAD',
+    name,
     defectOf: (answer) => (lengthOf(answer) === undefined ? 'it has no Content-Length' : undefined),
   })
   if ('status' in outcome) return { bytes: lengthOf(outcome)!, crc32c: outcome.headers[CRC_HEADER] }
@@ -27,7 +29,10 @@ export async function headObject(client: S3Client, name: string, doing: string):
 export async function getObject(client: S3Client, name: string): Promise<Uint8Array> {
   const doing = `read ${name}`
   const { body } = await client.send({
-    ...{ doing, method: 'GET', name, bytesMax: GET_BYTES_MAX },
+    doing,
+    method: 'GET',
+    name,
+    bytesMax: GET_BYTES_MAX,
     defectOf: async (answer) => {
       const actual = crc32cText(crc32c(answer.body))
       if (answer.headers[CRC_HEADER] === actual) return undefined
@@ -47,7 +52,11 @@ export async function getObject(client: S3Client, name: string): Promise<Uint8Ar
 export async function getObjectRange(client: S3Client, name: string, range: ByteRange): Promise<Uint8Array> {
   const doing = `read ${name}`
   const outcome = await client.trySend({
-    ...{ doing, method: 'GET', name, range, bytesMax: range.to - range.from },
+    doing,
+    method: 'GET',
+    name,
+    range,
+    bytesMax: range.to - range.from,
     defectOf: async (answer) =>
       isWholeObject(answer)
         ? defectOfWhole(answer, range, await existingHead(client, name, doing))

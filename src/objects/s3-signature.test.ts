@@ -44,8 +44,12 @@ for (const { what, request, signature } of examples) {
     const { method, path, headers = {}, query = {}, content = '' } = request
     const signed = signedHeaders(
       {
-        ...{ method, headers, host: 'examplebucket.s3.amazonaws.com', payload: sha256(content) },
-        ...{ path: encodedPath(path), query: encodedQuery(query) },
+        method,
+        headers,
+        host: 'examplebucket.s3.amazonaws.com',
+        payload: sha256(content),
+        path: encodedPath(path),
+        query: encodedQuery(query),
       },
       signer,
     )

@@ -47,7 +47,9 @@ async function overHttp(
     request.on('end', () => {
       const { method = '', headers } = request
       const told = s3.answer({
-        ...{ method, url: new URL(request.url ?? '', 'http://s3'), body: Buffer.concat(chunks) },
+        method,
+        url: new URL(request.url ?? '', 'http://s3'),
+        body: Buffer.concat(chunks),
         headers: headers as Readonly<Record<string, string | undefined>>,
       })
       response.writeHead(told.status, told.headers).end(told.body)
@@ -61,8 +63,15 @@ async function overHttp(
   const bound = server.address()
   assert.ok(bound !== null && typeof bound === 'object')
   const options: S3Options = {
-    ...{ endpoint: `http${tls ? 's' : ''}://127.0.0.1:${bound.port}`, region, bucket: 'bucket', prefix: 'a/' },
-    ...{ isInPath: true, checksum: 'crc32c', headers: {}, authorities: undefined, ...SMALL },
+    endpoint: `http${tls ? 's' : ''}://127.0.0.1:${bound.port}`,
+    region,
+    bucket: 'bucket',
+    prefix: 'a/',
+    isInPath: true,
+    checksum: 'crc32c',
+    headers: {},
+    authorities: undefined,
+    ...SMALL,
   }
   const outgoingHttp = new NodeOutgoingHttp()
   const env = { clock, timers: new NodeTimers(), random: new NodeRandom(), outgoingHttp }

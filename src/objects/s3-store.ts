@@ -49,7 +49,9 @@ export class S3Store implements ObjectStore {
     const range = { from: 0, to: body.bytes }
     const sum = await checksumOf(body, range, checksum)
     await this.#client.send({
-      ...{ doing: `write ${name}`, method: 'PUT', name },
+      doing: `write ${name}`,
+      method: 'PUT',
+      name,
       headers: { ...headers, ...sum.headers, [CRC_HEADER]: sum.crc32c },
       body: { bytes: body.bytes, pieces: () => chunksOf(body, range) },
       // The response to PutObject has no body, so anything between here and the store could have sent it.

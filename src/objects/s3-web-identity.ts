@@ -36,14 +36,21 @@ export async function keysOfWebIdentity(
   const token = (await settingFileText(tokenFile, setting, env)).trim()
   if (token === '') throw new ObjectStoreError('refused', `${setting}: ${tokenFile} is empty`)
   const form = new URLSearchParams({
-    ...{ Action: 'AssumeRoleWithWebIdentity', Version: '2011-06-15' },
-    ...{ RoleArn: roleArn, RoleSessionName: 'chronik', WebIdentityToken: token },
+    Action: 'AssumeRoleWithWebIdentity',
+    Version: '2011-06-15',
+    RoleArn: roleArn,
+    RoleSessionName: 'chronik',
+    WebIdentityToken: token,
   })
   try {
     const answer = await env.outgoingHttp.send({
-      ...{ url: endpoint, method: 'POST', body: form.toString(), usesProxy },
+      url: endpoint,
+      method: 'POST',
+      body: form.toString(),
+      usesProxy,
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
-      ...{ timeoutMs: RESPONSE_MS_MAX, bytesMax: RESPONSE_BYTES_MAX },
+      timeoutMs: RESPONSE_MS_MAX,
+      bytesMax: RESPONSE_BYTES_MAX,
       ...(authorities && { authorities }),
     })
     const read = credentialsOf(answer)

@@ -18,13 +18,17 @@ function led(log: StoredLog, highWatermark = log.end.offset): ReadableRecords {
   const { logStart, localStart, epochs } = log
   return {
     log: {
-      ...{ logStart, localStart, logEnd: log.end, epochs, highWatermark },
+      logStart,
+      localStart,
+      logEnd: log.end,
+      epochs,
+      highWatermark,
       role: { kind: 'leader', epoch: asLeaderEpoch(1), established: true },
       read: (request) => log.read(request),
       readBarrier: () => assert.fail('nobody asks beyond the end'),
     },
     older: undefined,
-    stable: { ...{ readableEnd: highWatermark, hasFailed: false }, load: () => Promise.resolve(), abortedOf: () => [] },
+    stable: { readableEnd: highWatermark, hasFailed: false, load: () => Promise.resolve(), abortedOf: () => [] },
   }
 }
 

@@ -112,7 +112,10 @@ export async function compactOnce(log: CompactableLog, options: CompactionOption
       deleteHorizonMs = Math.max(deleteHorizonMs, done.deleteHorizonMs)
     }
     return {
-      ...{ kind: 'compacted', cleanedTo: newest.upTo, sealedTo, ...totals },
+      kind: 'compacted',
+      cleanedTo: newest.upTo,
+      sealedTo,
+      ...totals,
       ...(deleteHorizonMs === NO_HORIZON ? {} : { deleteHorizonMs }),
       ...(cleaner.abortsKept.length === 0 ? {} : { abortsKept: cleaner.abortsKept }),
     }
@@ -285,7 +288,13 @@ export function compactBatch(
   const before = deleteHorizonAt(chunk, at)
   const after = batch && deleteHorizonAt(batch, 0)
   return {
-    ...{ base, last, epoch, bytes, records, kept, tombstonesRemovedBelow: removed },
+    base,
+    last,
+    epoch,
+    bytes,
+    records,
+    kept,
+    tombstonesRemovedBelow: removed,
     deleteHorizonMs: left > 0 ? (after ?? NO_HORIZON) : NO_HORIZON,
     saysMore: before === undefined && after !== undefined,
   }
@@ -319,8 +328,11 @@ function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
     last: header.lastOffsetAt(chunk, at),
     epoch: header.leaderEpochAt(chunk, at),
     bytes: chunk.subarray(at, at + header.batchBytesAt(chunk, at)),
-    ...{ records, kept: records, tombstonesRemovedBelow: asOffset(0) },
-    ...{ deleteHorizonMs: NO_HORIZON, saysMore: false },
+    records,
+    kept: records,
+    tombstonesRemovedBelow: asOffset(0),
+    deleteHorizonMs: NO_HORIZON,
+    saysMore: false,
   }
 }
 

@@ -37,7 +37,7 @@ test('a full disk takes records again once old ones that are in the bucket have 
 async function fillAndMakeRoom(freeBytes: number): Promise<void> {
   const world = new World()
   const store = await world.open({ tailCacheBytes: 1, freeBytesMin: 20_000 })
-  const node = MultiRaft.alone({ ...{ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING } })
+  const node = MultiRaft.alone({ env: world.env, nodeId: asNodeId(1), store, timing: DEFAULT_TIMING })
   const host = new RaftLogHost({ node, host: world.env.host })
   const config = { ...SMALL_LOG, segmentBytes: BATCH_BYTES }
   const id = asLogId('t-0')

@@ -108,13 +108,19 @@ export class Partition {
     this.#abortedIndex = index
     this.stable = stable
     this.linked = new LinkedLog({
-      ...{ topic: this.topic, index: this.index, log, clock, producers, traffic: this.traffic },
+      topic: this.topic,
+      index: this.index,
+      log,
+      clock,
+      producers,
+      traffic: this.traffic,
       formatLevel,
       link: options.link ?? (() => undefined),
       advanceLogStart: (to) => this.#advanceLogStart(asOffset(to)),
     })
     this.transactions = new PartitionTransactions({
-      ...{ ...shared, producers },
+      ...shared,
+      producers,
       isReadOnly: () => this.isReadOnly,
       forgetCopiedProducers: () => this.linked.forgetCopiedProducers(),
     })

@@ -83,7 +83,8 @@ export class ProducerTracker {
     this.#snapshots = new SavedProducers(options.log, options.logger, options.formatLevel)
     this.#beganMs = options.clock.nowMs() - options.clock.monotonicMs()
     this.judge = new SequenceJudge({
-      ...{ log: options.log, state: this.state },
+      log: options.log,
+      state: this.state,
       isLoaded: () => this.#isLoaded,
       nowMs: () => this.#nowMs(),
     })

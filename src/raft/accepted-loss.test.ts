@@ -14,7 +14,10 @@ const SEEDS = Number(process.env['RAFT_SEEDS'] ?? 200)
 const FIRST_SEED = Number(process.env['RAFT_FIRST_SEED'] ?? 0)
 
 const whole = (end: number): ReplicaState => ({
-  ...{ term: term(4), suspect: false, led: false, torso: false },
+  term: term(4),
+  suspect: false,
+  led: false,
+  torso: false,
   end: at(4, end),
 })
 const lost = (end = 0): ReplicaState => ({ ...whole(end), suspect: true })
@@ -64,8 +67,8 @@ test('nothing is accepted with a leader, with a majority that is whole, or while
   assert.deepEqual(judge(whole(9), lost(), { ...lost(), led: true }), { kind: 'led' })
   assert.deepEqual(judge(whole(9), lost(), whole(2)), { kind: 'electable' })
   assert.deepEqual(judge(whole(9), whole(9), undefined), { kind: 'electable' })
-  assert.deepEqual(judge(whole(9), lost(), undefined), { ...{ kind: 'unheard', nodes: [3] }, enough: true })
-  assert.deepEqual(judge(lost(), lost(), undefined), { ...{ kind: 'unheard', nodes: [3] }, enough: false })
+  assert.deepEqual(judge(whole(9), lost(), undefined), { kind: 'unheard', nodes: [3], enough: true })
+  assert.deepEqual(judge(lost(), lost(), undefined), { kind: 'unheard', nodes: [3], enough: false })
 })
 
 test('a suspect with a leader, or beyond the term, is told nothing; nor is one that is whole', () => {

@@ -10,7 +10,10 @@ const { rankStepMs, firstStepMs, claimMs, retryMs } = TIMING
 const voters = [1, 2, 3].map(asNodeId)
 const timerOf = (voter: number, first?: { readonly up: ReadonlySet<number> }): ElectionTimer =>
   new ElectionTimer({
-    ...{ self: asNodeId(voter), voters: () => voters, timing: TIMING, random: () => 0.5 },
+    self: asNodeId(voter),
+    voters: () => voters,
+    timing: TIMING,
+    random: () => 0.5,
     isNew: () => first !== undefined,
     isExpected: (other) => first?.up.has(other) ?? true,
   })

@@ -71,9 +71,15 @@ test('the first voter of a new group leads it, though its replica comes last; wh
 test('in a new group who comes first is waited for only while its node is up and may lead', () => {
   const newReplica = (mayLead: boolean): Raft =>
     new Raft({
-      ...{ self: asNodeId(2), directoryId: directoryOf(2), voters: firstVoters(3), hardState: NO_VOTE },
+      self: asNodeId(2),
+      directoryId: directoryOf(2),
+      voters: firstVoters(3),
+      hardState: NO_VOTE,
       log: new StoredReplica(NO_VOTE),
-      ...{ timing: TIMING, random: () => 0.5, mayLead: () => mayLead, nowMs: 0 },
+      timing: TIMING,
+      random: () => 0.5,
+      mayLead: () => mayLead,
+      nowMs: 0,
     })
   const first = { peer: asNodeId(1), nowMs: 0 }
   const unfit = newReplica(false)

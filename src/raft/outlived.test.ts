@@ -17,7 +17,9 @@ function committedUpTo6({ suspect }: { readonly suspect: boolean }): Single {
 
 /** Of a leader of that epoch whose log has but four records of epoch 1. */
 const shorter = (epoch: number): AppendRequest<BatchRef> => ({
-  ...{ ...APPEND, term: term(epoch), prev: at(1, 4) },
+  ...APPEND,
+  term: term(epoch),
+  prev: at(1, 4),
   starts: [{ epoch: term(epoch), start: asOffset(4) }],
 })
 

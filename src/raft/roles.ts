@@ -66,7 +66,9 @@ export class Roles<B extends BatchRef> {
     this.#elections = new Elections(replica, random)
     this.#follower = new Follower(replica)
     this.#timer = new ElectionTimer({
-      ...{ self, timing, random },
+      self,
+      timing,
+      random,
       voters: () => replica.voters.nodes,
       isNew: () => replica.log.end.epoch === NO_EPOCH,
       isExpected: (voter) => this.#up.has(voter) && mayLead(voter),

@@ -19,13 +19,21 @@ import { xxhash32 } from './xxhash32.ts'
 
 const NOW_MS = 1_700_000_000_000
 const RULES: ValidationRules = {
-  ...{ nowMs: NOW_MS, timestampType: 'CreateTime', timestampBeforeMaxMs: Infinity },
-  ...{ timestampAfterMaxMs: Infinity, batchBytesMax: 1 << 20, uncompressedBytesMax: 1 << 24 },
-  ...{ keyRequired: false, zstdAllowed: true, wideTimestampsAllowed: true },
+  nowMs: NOW_MS,
+  timestampType: 'CreateTime',
+  timestampBeforeMaxMs: Infinity,
+  timestampAfterMaxMs: Infinity,
+  batchBytesMax: 1 << 20,
+  uncompressedBytesMax: 1 << 24,
+  keyRequired: false,
+  zstdAllowed: true,
+  wideTimestampsAllowed: true,
 }
 const RECORDS = ['a', 'b', 'c'].map((text, i) => ({
-  ...{ key: i === 1 ? null : Buffer.from(text), value: Buffer.from(text.repeat(100)) },
-  ...{ timestampMs: NOW_MS + i, headers: [{ key: Uint8Array.of(0xff), value: null }] },
+  key: i === 1 ? null : Buffer.from(text),
+  value: Buffer.from(text.repeat(100)),
+  timestampMs: NOW_MS + i,
+  headers: [{ key: Uint8Array.of(0xff), value: null }],
 }))
 const PLAIN = buildBatch(RECORDS)
 const PAYLOAD = PLAIN.subarray(header.BATCH_HEADER_BYTES)

@@ -74,7 +74,8 @@ export class RegistryExecutor {
         if (registered !== undefined) return registered
       }
       return shard.change({
-        ...{ topicId: topic.id, deadlineMs },
+        topicId: topic.id,
+        deadlineMs,
         decide: (table, floors) => decideRegistryChange(this.#changeContext(table, floors, call), command),
       })
     })

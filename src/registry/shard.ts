@@ -40,7 +40,9 @@ export class RegistryShard {
     this.#env = env
     this.#log = log
     this.#shard = new CoordinatorShard<RegistryRecord>({
-      ...{ env, log, commitTimeoutMs: () => COMMIT_TIMEOUT_MS },
+      env,
+      log,
+      commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
       state: {
         encode: encodeRegistryRecord,
         decode: decodeRegistryRecord,

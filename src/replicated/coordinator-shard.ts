@@ -256,7 +256,7 @@ export class CoordinatorShard<Entry> {
       if (!(error instanceof ProtocolError)) throw error
       const { offset } = record
       const { message } = error
-      env.log.error('skipped an unknown record in the log of the coordinator', { ...{ log: log.id, offset, message } })
+      env.log.error('skipped an unknown record in the log of the coordinator', { log: log.id, offset, message })
       return undefined
     }
   }

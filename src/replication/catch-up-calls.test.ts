@@ -41,7 +41,8 @@ test('CATCH_UP_CREDIT', async () => {
   const { calls, sent } = loopback()
   const time = new ManualTimers()
   const throttle = new CatchUpThrottle({
-    ...{ env: { clock: time, timers: time }, calls },
+    env: { clock: time, timers: time },
+    calls,
     grantsCredit: () => true,
     failed: (what) => assert.fail(what),
   })

@@ -264,8 +264,12 @@ export class CatchUpThrottle {
 
   #addReceiver(nodeId: NodeId): Receiver {
     const receiver = {
-      ...{ nodeId, inFlightBytes: 0, creditBytes: 0, creditUntilMs: 0 },
-      ...{ isAskingForCredit: false, waiters: new Set<Waiter>() },
+      nodeId,
+      inFlightBytes: 0,
+      creditBytes: 0,
+      creditUntilMs: 0,
+      isAskingForCredit: false,
+      waiters: new Set<Waiter>(),
     }
     this.#receivers.set(nodeId, receiver)
     return receiver

@@ -117,7 +117,10 @@ export class GroupCatchUp {
       const bytesTotal = bytesAbove(segments, 0 as Offset)
       const { meter, copied } = this.#learners.get(nodeId) ?? {}
       return {
-        ...{ log: group, leader: node.nodeId, nodeId, bytesTotal },
+        log: group,
+        leader: node.nodeId,
+        nodeId,
+        bytesTotal,
         bytesDone: bytesTotal - bytesAbove(segments, match.offset, copied),
         bytesPerSecond: meter?.bytesPerSecond(node.clock.monotonicMs()) ?? 0,
       }

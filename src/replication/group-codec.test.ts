@@ -253,12 +253,25 @@ test('appends and installs with configurations keep their bytes, and a malformed
     { epoch: 6, start: 8, voters: joint.final },
   ]
   const append = {
-    ...{ kind: 'append', term: 6, prev: { epoch: 0, offset: 0 }, commit: { epoch: 6, offset: 8 } },
-    ...{ logStart: 0, probe: true, round: 2, starts: epochs, batches: [] },
+    kind: 'append',
+    term: 6,
+    prev: { epoch: 0, offset: 0 },
+    commit: { epoch: 6, offset: 8 },
+    logStart: 0,
+    probe: true,
+    round: 2,
+    starts: epochs,
+    batches: [],
   }
   const install = {
-    ...{ kind: 'install', term: 6, logStart: 4, begin: 9, keep: { epoch: 6, offset: 9 } },
-    ...{ tombstonesRemovedBelow: 2, epochs, snapshot: undefined },
+    kind: 'install',
+    term: 6,
+    logStart: 4,
+    begin: 9,
+    keep: { epoch: 6, offset: 9 },
+    tombstonesRemovedBelow: 2,
+    epochs,
+    snapshot: undefined,
   }
   for (const [hex, expected] of [
     [APPEND_WITH_VOTERS, append],

@@ -78,7 +78,9 @@ export class RaftGroup {
     })
     this.#claims = new GroupClaims(this.id, node, this.vouchedEpoch)
     this.#logStarts = new LogStarts({
-      ...{ node, stored, group: this.id },
+      node,
+      stored,
+      group: this.id,
       onMajority: (own) => this.#raft.logStartOnMajority(own),
       onDurable: () => this.#onDurable(),
     })
@@ -93,12 +95,13 @@ export class RaftGroup {
       step: (event) => this.#step(event),
       forget: (learner) => this.#forget(learner),
     })
-    this.#catchUp = new GroupCatchUp({
-      ...{ ...parts, defer, ready: again },
-      remoteEnd: () => this.#listener.remoteEnd?.(),
-    })
+    this.#catchUp = new GroupCatchUp({ ...parts, defer, ready: again, remoteEnd: () => this.#listener.remoteEnd?.() })
     this.#replicator = new Replicator({
-      ...{ ...parts, again, defer, catchUp: this.#catchUp, sender: this.#sender },
+      ...parts,
+      again,
+      defer,
+      catchUp: this.#catchUp,
+      sender: this.#sender,
       commitWaits: commitMayWait === true ? () => node.commitWaits(this) : undefined,
       snapshotWanted: () => this.#listener.snapshotWanted(),
     })
@@ -110,7 +113,10 @@ export class RaftGroup {
     })
     this.#listener = listenerOf(this)
     this.#changes = new LogChanges({
-      ...{ node, stored, listener: this.#listener, logStarts: this.#logStarts },
+      node,
+      stored,
+      listener: this.#listener,
+      logStarts: this.#logStarts,
       commit: () => this.#raft.commit,
       isClosed: () => this.#closed,
     })

@@ -167,7 +167,11 @@ test('partitions take turns within the window, which shrinks while producers wri
 
 test('accepted loss takes the voters from the longest log', () => {
   const state = (epoch: number, offset: number, more: Partial<ReplicaReport> = {}): ReplicaReport => ({
-    ...{ term: asLeaderEpoch(9), suspect: false, led: false, end: at(epoch, offset), torso: false },
+    term: asLeaderEpoch(9),
+    suspect: false,
+    led: false,
+    end: at(epoch, offset),
+    torso: false,
     ...more,
   })
   const lost = state(-1, 0, { suspect: true })

@@ -47,7 +47,10 @@ class Nodes {
   start(id: NodeId): void {
     const group = {
       lossState: () => ({
-        ...{ term: asLeaderEpoch(3), suspect: this.suspects.has(id), led: false, torso: false },
+        term: asLeaderEpoch(3),
+        suspect: this.suspects.has(id),
+        led: false,
+        torso: false,
         end: { epoch: asLeaderEpoch(3), offset: this.#endOf(id) },
       }),
       acceptLoss: () => !this.busy.has(id) && this.suspects.delete(id),

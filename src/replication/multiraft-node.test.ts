@@ -21,8 +21,13 @@ const term = asLeaderEpoch
 /** What a node says whose directory is empty. */
 const EMPTY = Buffer.from(
   JSON.stringify({
-    ...{ version: 1, peers: '1@n1:9192,2@n2:9192,3@n3:9192', formed: null, lost: false },
-    ...{ whole: false, replaced: [], asks: null },
+    version: 1,
+    peers: '1@n1:9192,2@n2:9192,3@n3:9192',
+    formed: null,
+    lost: false,
+    whole: false,
+    replaced: [],
+    asks: null,
   }),
 )
 

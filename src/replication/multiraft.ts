@@ -123,7 +123,9 @@ export class MultiRaft implements GroupNode {
     this.#quorums = new QuorumDescriptions({ ...shared, ...groups })
     const knowsMembership = (peer: NodeId): boolean => this.knowsLevel(peer, Level.MEMBERSHIP)
     this.throttle = new CatchUpThrottle({
-      ...{ env, calls, grantsCredit: knowsMembership },
+      env,
+      calls,
+      grantsCredit: knowsMembership,
       failed: (what, error) => this.failed(what, error),
     })
     this.remoteStarts = new RemoteStarts({ calls, verify: (id, range) => this.#groups.get(id)?.verifyRemote(range) })

@@ -66,7 +66,8 @@ export class QuorumDescriptions {
     if (group?.raft.role !== 'leader') return undefined
     const { learners } = group.peers
     const describe = ({ nodeId, directoryId }: Voter): QuorumVoter => ({
-      ...{ nodeId, directoryId },
+      nodeId,
+      directoryId,
       ...this.#progressOf(group, nodeId),
     })
     return {

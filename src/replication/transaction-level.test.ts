@@ -23,8 +23,12 @@ test('a directory below the level defers them', () => {
     group.takeSent()
     const [begin, none] = [asOffset(40), asOffset(0)]
     const install = {
-      ...{ term, logStart: begin, begin, epochs: [{ epoch: term, start: asOffset(6) }] },
-      ...{ keep: at(2, 50), tombstonesRemovedBelow: none },
+      term,
+      logStart: begin,
+      begin,
+      epochs: [{ epoch: term, start: asOffset(6) }],
+      keep: at(2, 50),
+      tombstonesRemovedBelow: none,
       snapshot: { at: at(2, 45), totalBytes: 1, from: 0 },
     }
     group.receive(2, { kind: 'install', ...install }, [Uint8Array.of(TRANSACTIONAL_SNAPSHOT_VERSION)])

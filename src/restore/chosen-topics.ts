@@ -48,7 +48,9 @@ export function chooseTopics(
       const fitted = former >= brokers.size ? Math.max(former, REPLICAS_WANTED) : former
       return {
         name: renames.get(name) ?? name,
-        ...{ formerName: name, formerId: id, formerReplicationFactor: former },
+        formerName: name,
+        formerId: id,
+        formerReplicationFactor: former,
         partitions: partitions.length,
         replicationFactor: (isInternal ? undefined : choice.replicationFactor) ?? Math.min(nodes, fitted),
         configs: {

@@ -80,7 +80,9 @@ export async function keepProducerIds(
   const usedBelow = Math.max(1, nextProducerId)
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(initProducerId, () => ({
-      ...{ transactionalId: null, transactionTimeoutMs: 0, usedBelow },
+      transactionalId: null,
+      transactionTimeoutMs: 0,
+      usedBelow,
     }))
     throwIfError(answer.errorCode, 'producer ids')
   })
@@ -111,7 +113,11 @@ async function restoreUsers(
       return
     }
     const upsertions = Array.from(credentials, ([mechanism, { iterations, salt, ...keys }]) => ({
-      ...{ name, mechanism: SCRAM_MECHANISMS[mechanism].number, iterations, salt, keys },
+      name,
+      mechanism: SCRAM_MECHANISMS[mechanism].number,
+      iterations,
+      salt,
+      keys,
       saltedPassword: new Uint8Array(0),
     }))
     await atController(cluster, true, async (connection) => {

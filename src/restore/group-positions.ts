@@ -86,7 +86,9 @@ export class GroupPositions {
       // The leader epochs are another cluster's, so none is sent. An offset beyond the log end, which backups of version 0.2.0 can have,
       // would reset the group.
       const offsets = partitions.map(({ partition, offset, metadata }) => ({
-        ...{ topic, partition, metadata },
+        topic,
+        partition,
+        metadata,
         offset: Math.min(offset, ends[partition] ?? 0),
       }))
       const coordinator = this.#coordinators.get(group) ?? new Coordinator(this.#cluster, group)

@@ -30,7 +30,8 @@ export async function findMade(cluster: Cluster, names: readonly string[]): Prom
     const results = await atController(cluster, true, async (connection) => {
       const response = await connection.request(describeConfigs, () => ({
         resources: some.map((resourceName) => ({
-          ...{ resourceType: TOPIC, resourceName },
+          resourceType: TOPIC,
+          resourceName,
           configurationKeys: [RESTORED_FROM, RESTORING],
         })),
       }))
@@ -81,7 +82,10 @@ async function makeSome(
     hasTried = true
     const answer = await connection.request(createTopics, () => ({
       topics: left.map(({ name, partitions, replicationFactor, configs }) => ({
-        ...{ name, numPartitions: partitions, replicationFactor, assignments: [] },
+        name,
+        numPartitions: partitions,
+        replicationFactor,
+        assignments: [],
         configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
       })),
       timeoutMs: cluster.requestTimeoutMs,
@@ -113,7 +117,8 @@ export async function forgetOrigins(cluster: Cluster, names: readonly string[]):
     await atController(cluster, true, async (connection) => {
       const { responses } = await connection.request(incrementalAlterConfigs, () => ({
         resources: some.map((resourceName) => ({
-          ...{ resourceType: TOPIC, resourceName },
+          resourceType: TOPIC,
+          resourceName,
           configs: [{ name: RESTORED_FROM, configOperation: DELETE, value: null }],
         })),
         validateOnly: false,

@@ -179,7 +179,11 @@ export class RestoreRun {
   async #fill(topics: readonly ChosenTopic[], { begun, level }: RestorePlan, positions: GroupPositions): Promise<void> {
     const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
     const round = new FilledRound({
-      ...{ cluster, store, memoryBytes, positions, level },
+      cluster,
+      store,
+      memoryBytes,
+      positions,
+      level,
       persist: this.#persisting.persist,
       onBytes: (bytes) => {
         this.#bytes += bytes

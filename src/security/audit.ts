@@ -130,7 +130,12 @@ export class FailedLogins {
 export function failedLoginFields(failed: FailedLogin): LogFields {
   const { host, listener, via = 'kafka', mechanism, user, reason } = failed
   return {
-    ...{ event: 'access', action: 'login', outcome: 'failed', host, via, listener },
+    event: 'access',
+    action: 'login',
+    outcome: 'failed',
+    host,
+    via,
+    listener,
     ...(mechanism === undefined ? {} : { mechanism: shortened(mechanism) }),
     ...(user === undefined ? {} : { user }),
     reason: shortened(reason),

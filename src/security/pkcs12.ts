@@ -132,7 +132,10 @@ function cipherOf(
     const [salt, count] = partsOf(parameters)
     const made = (purpose: number, length: number): Uint8Array =>
       derivedKey(SHA1, {
-        ...{ purpose, password, length, iterations: iterationsOf(count) },
+        purpose,
+        password,
+        length,
+        iterations: iterationsOf(count),
         salt: contentOf(salt, DerTag.octets),
       })
     return { cipher: 'des-ede3-cbc', key: made(1, 24), iv: made(2, 8) }
@@ -168,7 +171,10 @@ function checkMac(mac: Der, content: Uint8Array, password: string): void {
   if (facts === undefined) throw unreadable(objectIdOf(partsOf(algorithm)[0]))
   const expectedBytes = contentOf(expected, DerTag.octets)
   const key = derivedKey(facts, {
-    ...{ purpose: 3, password, length: expectedBytes.length, iterations: iterationsOf(count) },
+    purpose: 3,
+    password,
+    length: expectedBytes.length,
+    iterations: iterationsOf(count),
     salt: contentOf(salt, DerTag.octets),
   })
   const actual = createHmac(facts.name, key).update(content).digest()

@@ -51,9 +51,17 @@ test('a refusal is logged once a minute, and what refuses nobody never', () => {
     [
       'authorization denied',
       {
-        ...{ event: 'access', principal: 'User:a', host: '10.0.0.1' },
-        ...{ action: 'authorize', outcome: 'denied', by: 'User:a', via: 'kafka', listener: askerOf('a').listener },
-        ...{ operation: 'read', resource: 'topic', name: 't' },
+        event: 'access',
+        principal: 'User:a',
+        host: '10.0.0.1',
+        action: 'authorize',
+        outcome: 'denied',
+        by: 'User:a',
+        via: 'kafka',
+        listener: askerOf('a').listener,
+        operation: 'read',
+        resource: 'topic',
+        name: 't',
       },
     ],
   ])

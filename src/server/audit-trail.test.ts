@@ -43,8 +43,12 @@ test('who changed what stands in the topic, whichever node was asked', async () 
   await cluster.create('orders')
   await cluster.until('the topic is there', () => cluster.leaderOf('audit') !== undefined)
   const rule = {
-    ...{ resourceType: 2, resourceName: 'secret', principal: 'User:bob', host: '*' },
-    ...{ operation: 3, permissionType: 3 },
+    resourceType: 2,
+    resourceName: 'secret',
+    principal: 'User:bob',
+    host: '*',
+    operation: 3,
+    permissionType: 3,
   }
   const second = await cluster.connect(2)
   await cluster.settle(second.send(createAcls, 3, { creations: [rule] }))
@@ -90,8 +94,12 @@ test('every item of a request is named, and a reset is told from routine commits
   await cluster.create('t')
   const client = await cluster.connect(1, 'tool')
   const creations = Array.from({ length: 300 }, (_, i) => ({
-    ...{ resourceType: 2, resourceName: 't', principal: `User:u${i}`, host: '*' },
-    ...{ operation: 3, permissionType: 3 },
+    resourceType: 2,
+    resourceName: 't',
+    principal: `User:u${i}`,
+    host: '*',
+    operation: 3,
+    permissionType: 3,
   }))
   await cluster.settle(client.send(createAcls, 3, { creations }))
   await cluster.settle(produce(client, 't', batchOf(['a', 'b'])))

@@ -91,8 +91,10 @@ async function openClient(options: NodeClientOptions): Promise<Open> {
   const { Producer } = await import('../client/producer.ts')
   const cluster = new NodeClient(options).open('chronik-audit')
   const producer = new Producer(cluster, {
-    ...{ lingerMs: LINGER_MS, bufferBytes: BUFFER_BYTES },
-    ...{ deliveryTimeoutMs: DELIVERY_MS_MAX, autoCreateTopics: false },
+    lingerMs: LINGER_MS,
+    bufferBytes: BUFFER_BYTES,
+    deliveryTimeoutMs: DELIVERY_MS_MAX,
+    autoCreateTopics: false,
   })
   return { cluster, producer }
 }

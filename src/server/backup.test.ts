@@ -147,8 +147,13 @@ test('a topic that it may not read fails a single run, after the other topics we
   await cluster.settle(world.backup().once(), 60_000)
   const { describe, read } = AclOperation
   const ruleOf = (operation: number, permission: number): AccessRule => ({
-    ...{ principal: 'User:ANONYMOUS', host: WILDCARD, permission, operation },
-    ...{ resourceType: AclResource.topic, resourceName: 'hidden', patternType: PatternType.literal },
+    principal: 'User:ANONYMOUS',
+    host: WILDCARD,
+    permission,
+    operation,
+    resourceType: AclResource.topic,
+    resourceName: 'hidden',
+    patternType: PatternType.literal,
   })
   // It sees the topic, and then not even that.
   for (const rule of [ruleOf(describe, Permission.allow), ruleOf(describe, Permission.deny)]) {
@@ -180,9 +185,13 @@ test('so does a cluster that may not show it all groups', async () => {
   const world = await BackedUp.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
   const hidden: AccessRule = {
-    ...{ principal: 'User:ANONYMOUS', host: WILDCARD, permission: Permission.deny },
-    ...{ operation: AclOperation.describe, patternType: PatternType.literal },
-    ...{ resourceType: AclResource.cluster, resourceName: CLUSTER_NAME },
+    principal: 'User:ANONYMOUS',
+    host: WILDCARD,
+    permission: Permission.deny,
+    operation: AclOperation.describe,
+    patternType: PatternType.literal,
+    resourceType: AclResource.cluster,
+    resourceName: CLUSTER_NAME,
   }
   await cluster.settle(addAccessRules(world.client(), [hidden]))
   const refused = world.backup().once().then(String, String)

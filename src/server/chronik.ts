@@ -221,7 +221,14 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
   }
 
   const replication = await openReplication({
-    ...{ env, nodeId, store, dataDir, levels, closing, file, encryption },
+    env,
+    nodeId,
+    store,
+    dataDir,
+    levels,
+    closing,
+    file,
+    encryption,
     cluster: options.cluster,
     shards: options.shard?.count ?? 1,
     kafkaPorts: listeners.map(({ port, advertisedPort = port }) => advertisedPort),
@@ -230,8 +237,23 @@ async function openMember(asked: ChronikOptions, basis: StartBasis, closing: Clo
     onWaiting: (reason) => http.waitsForNodes(reason),
   })
   return {
-    ...{ nodeId, options, listeners, levels, metrics, trail, known, env, events, authorizer },
-    ...{ certificates, http, whenRemoved, staticConfigs, config, store, replication },
+    nodeId,
+    options,
+    listeners,
+    levels,
+    metrics,
+    trail,
+    known,
+    env,
+    events,
+    authorizer,
+    certificates,
+    http,
+    whenRemoved,
+    staticConfigs,
+    config,
+    store,
+    replication,
   }
 }
 
@@ -252,7 +274,14 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Clo
   const shareState = (): ShareStatePort => broker.share.state
   const groups = openGroups(env, { controller, host, shareState }, closing)
   const objects = await openObjectStorage({
-    ...{ env, nodeId, config, dataDir, controller, metrics, closing, bounds: options.tiering },
+    env,
+    nodeId,
+    config,
+    dataDir,
+    controller,
+    metrics,
+    closing,
+    bounds: options.tiering,
   })
   const olderRecordsOf = objects && ((of: ReplicatedLog) => objects.recordsOf(of))
   const shared = { env, nodeId, host, controller, groups, metrics, authorizer, olderRecordsOf }
@@ -260,8 +289,14 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Clo
   const broker = newBroker(options, certificates.listeners, { ...shared, calls })
   closing.add('broker', () => broker.close())
   declareClusterMetrics(metrics, {
-    ...{ nodeId, host, controller, groups },
-    ...{ clock: env.clock, timers: env.timers, cluster: node.cluster, share: broker.share },
+    nodeId,
+    host,
+    controller,
+    groups,
+    clock: env.clock,
+    timers: env.timers,
+    cluster: node.cluster,
+    share: broker.share,
     partitions: broker.partitions,
   })
   const scaling = openScaling({ ...shared, dataDir, node, log, closing })
@@ -333,7 +368,8 @@ function newBroker(
   return new Broker({
     ...parts,
     listeners: listeners.map(({ name, host, port, securityProtocol = 'PLAINTEXT' }) => ({
-      ...{ name, securityProtocol },
+      name,
+      securityProtocol,
       encryption: certificates.find(({ listener }) => listener === name),
       bind: { host, port },
     })),

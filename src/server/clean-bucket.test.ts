@@ -53,7 +53,7 @@ class World {
   }
 
   async configure(changes: Readonly<Record<string, string>>): Promise<void> {
-    const configs = Object.entries(changes).map(([name, value]) => ({ ...{ name, value, configOperation: 0 } }))
+    const configs = Object.entries(changes).map(([name, value]) => ({ name, value, configOperation: 0 }))
     const resources = [{ resourceType: 2, resourceName: 't', configs }]
     const client = await this.cluster.connect(1)
     const answer = await this.cluster.settle(
@@ -79,7 +79,7 @@ test('what retention, the end of tiering and the end of the topic leave in the b
   await world.configure({ 'retention.bytes': '3000000' })
   await cluster.pass(CLEANED_MS)
   assert.deepEqual(told(), { start: 27, local: 'one segment', segments: 3, objects: 3 })
-  await world.configure({ ...{ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' } })
+  await world.configure({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
   await cluster.pass(CLEANED_MS)
   assert.deepEqual(told(), { start: 54, local: 'one segment', segments: 0, objects: 0 })
   const client = await cluster.connect(1)
@@ -97,7 +97,8 @@ test('a topic that is tiered no longer, and compacted from then on, leaves nothi
   const world = new World()
   await world.begin()
   await world.configure({
-    ...{ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' },
+    'remote.storage.enable': 'false',
+    'remote.log.delete.on.disable': 'true',
     'cleanup.policy': 'compact',
   })
   await world.cluster.pass(CLEANED_MS)

@@ -23,7 +23,9 @@ test('nodes encrypt by themselves where one of their listeners does', async () =
   const peers = [1, 2].map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9192 }))
   const starting = peers.map(({ nodeId, host }) =>
     Chronik.start({
-      ...{ nodeId, dataDir: '/data', env: simulation.host(host).boot() },
+      nodeId,
+      dataDir: '/data',
+      env: simulation.host(host).boot(),
       listeners: [{ name: 'SSL', securityProtocol: 'SSL', host, port: 9092 }],
       cluster: { raft: { host, port: 9192 }, peers, secret: 'known to all nodes of this test' },
       config: {

@@ -105,10 +105,7 @@ test('what can not work is refused at the start, with what to do', async () => {
   ]
   for (const [config, message] of refusals) {
     const whole = Object.keys(config).length === 0 ? {} : { 'ssl.keystore.location': KEY_STORE }
-    const start = Chronik.start({
-      ...{ env, dataDir: '/data', listeners: [LISTENER] },
-      config: { ...whole, ...config },
-    })
+    const start = Chronik.start({ env, dataDir: '/data', listeners: [LISTENER], config: { ...whole, ...config } })
     await assert.rejects(simulation.settle(start), { name: 'OptionsError', message })
   }
   const { securityProtocol: _, ...unsaid } = LISTENER
@@ -123,7 +120,8 @@ test('a failed TLS handshake is audited', async () => {
   const { certificates, key } = authority.identity('node', [], 1)
   await simulation.settle(write(env, KEY_STORE, certificates, key))
   const config = {
-    ...{ 'ssl.keystore.location': KEY_STORE, 'ssl.client.auth': 'required' },
+    'ssl.keystore.location': KEY_STORE,
+    'ssl.client.auth': 'required',
     'ssl.truststore.certificates': Buffer.from(authority.certificate).toString(),
   }
   const start = Chronik.start({ env, dataDir: '/data', listeners: [LISTENER], config })

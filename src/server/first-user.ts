@@ -15,7 +15,9 @@ import { type NodeListener, untilDone } from './registering.ts'
 
 const CONFIGURED: Actor = {
   principal: { type: 'Config', name: 'first.user.file' },
-  ...{ clientHost: '', listener: '', via: 'node' },
+  clientHost: '',
+  listener: '',
+  via: 'node',
 }
 
 interface Parts {
@@ -58,7 +60,9 @@ export async function makeFirstUser(
     const stored = [...(controller.image.users.get(user.name)?.values() ?? [])].map(credentialText)
     if (!stored.some(({ salt }) => salt === changes[0]?.credential?.salt)) return
     auditChange(env.log, CONFIGURED, {
-      ...{ action: 'user.upsert', message: 'first user created', outcome: 'done' },
+      action: 'user.upsert',
+      message: 'first user created',
+      outcome: 'done',
       list: { name: 'users', items: [user.name] },
     })
   }

@@ -37,7 +37,9 @@ let kafka: RawClient
 
 before(async () => {
   node = await Chronik.start({
-    ...{ env: { ...env, log }, authorizer, httpMetrics: 'rights' },
+    env: { ...env, log },
+    authorizer,
+    httpMetrics: 'rights',
     http: { host: '127.0.0.1', port: 0 },
     config: { 'offsets.topic.num.partitions': '1' },
   })

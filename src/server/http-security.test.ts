@@ -29,17 +29,17 @@ const basic = (user: string, password: string) => ({
 })
 const admin = basic('admin', 'first')
 const alice = basic('alice', 'a')
-const rule = {
-  ...{ principal: 'User:alice', host: '*', permission: Permission.allow },
-  patternType: PatternType.literal,
-}
+const rule = { principal: 'User:alice', host: '*', permission: Permission.allow, patternType: PatternType.literal }
 const READS_MINE: AccessRule = {
   ...rule,
-  ...{ resourceType: AclResource.topic, resourceName: 'mine', operation: AclOperation.read },
+  resourceType: AclResource.topic,
+  resourceName: 'mine',
+  operation: AclOperation.read,
 }
 const SEES_CLUSTER: AccessRule = {
   ...rule,
-  ...{ resourceType: AclResource.cluster, resourceName: CLUSTER_NAME },
+  resourceType: AclResource.cluster,
+  resourceName: CLUSTER_NAME,
   operation: AclOperation.describe,
 }
 const logged: string[] = []
@@ -100,7 +100,7 @@ test('who has not logged in is told how, and still sees whether the node is ther
   const refused = await as({}).refused('topics')
   assert.deepEqual([refused.status, refused.code], [401, 'UNAUTHORIZED'])
   assert.match(refused.message, /Authorization: Basic/)
-  assert.deepEqual(await as({}).call('session'), { ...{ principal: null, by: 'nothing', ways: ['password'] } })
+  assert.deepEqual(await as({}).call('session'), { principal: null, by: 'nothing', ways: ['password'] })
   assert.equal((await ask('/readyz')).status, 200)
   assert.equal((await ask('/metrics')).status, 401)
   // In plain text there is no more than that.

@@ -50,9 +50,14 @@ after(async () => {
 
 const ROUND = { promoted: [], dryRun: false }
 const acl = (resourceName: string, other: Partial<AccessRule> = {}): AccessRule => ({
-  ...{ resourceType: AclResource.topic, resourceName, patternType: PatternType.literal },
-  ...{ principal: 'User:alice', host: '*', operation: AclOperation.write },
-  ...{ permission: Permission.allow, ...other },
+  resourceType: AclResource.topic,
+  resourceName,
+  patternType: PatternType.literal,
+  principal: 'User:alice',
+  host: '*',
+  operation: AclOperation.write,
+  permission: Permission.allow,
+  ...other,
 })
 const textOf = ({ problems }: SyncResult): string =>
   problems.map(({ severity, name, message }) => `${severity} ${name}: ${message}`).join('\n')

@@ -146,10 +146,7 @@ export class ListenerCertificates implements ListenerEncryption {
         if (this.#seen.size === 0) return
         this.#seen = new Map()
       }
-      log.warn('the new certificates cannot be used; the old ones stay in use', {
-        ...{ event: 'node', listener },
-        reason,
-      })
+      log.warn('the new certificates cannot be used; the old ones stay in use', { event: 'node', listener, reason })
     }
   }
 }

@@ -13,7 +13,10 @@ import { Chronik } from './chronik.ts'
 import { checkOptions } from './options.ts'
 
 const listener = (name: string, securityProtocol: SecurityProtocol, port = 0) => ({
-  ...{ name, securityProtocol, host: 'node', port },
+  name,
+  securityProtocol,
+  host: 'node',
+  port,
 })
 
 test('two listeners have their own mechanisms, identity providers, audiences and session lifetimes', async () => {
@@ -24,7 +27,8 @@ test('two listeners have their own mechanisms, identity providers, audiences and
   }
   const env = simulation.host('node').boot()
   const starting = Chronik.start({
-    ...{ env, dataDir: '/data' },
+    env,
+    dataDir: '/data',
     listeners: [listener('IN', 'SASL_PLAINTEXT', 1), listener('OUT', 'SASL_PLAINTEXT', 2)],
     config: {
       'sasl.enabled.mechanisms': 'OAUTHBEARER,PLAIN',

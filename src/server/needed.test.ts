@@ -13,7 +13,8 @@ function nodes(up: string, { staying = up, told = '', members = '2345' } = {}): 
 }
 
 const log = (others: string, { minInSync = 1, inSync = others as string | undefined } = {}) => ({
-  ...{ others: ids(others), minInSync },
+  others: ids(others),
+  minInSync,
   inSync: inSync === undefined ? undefined : ids(inSync),
 })
 

@@ -41,7 +41,9 @@ export class NodeClient {
     return new Cluster(
       { ...env, network: this.#network(env.network) },
       {
-        ...{ bootstrap: [this.#own], homeFirst: true, clientId },
+        bootstrap: [this.#own],
+        homeFirst: true,
+        clientId,
         requestTimeoutMs: REQUEST_MS_MAX,
         connectTimeoutMs: CONNECT_MS_MAX,
       },

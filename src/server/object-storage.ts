@@ -62,19 +62,27 @@ export class ObjectStorage {
     const folder = new ObjectFolder(options.store, controller.image.clusterId)
     this.#lists = new TierLists(folder)
     this.#fence = new BucketFence({
-      ...{ env, metrics, store: folder, metadata: leaseMetadata(controller) },
+      env,
+      metrics,
+      store: folder,
+      metadata: leaseMetadata(controller),
       mark: new DirectoryMark(env.disk, dataDir),
       renewMs: leaseRenewalMs(bounds.pace ?? TIER_PACE),
     })
     closing.add('the bucket lease', () => this.#fence.close())
     const deletions = new DeletionGuard({
-      ...{ store: folder, lists: this.#lists, metadata: this.#metadata() },
+      store: folder,
+      lists: this.#lists,
+      metadata: this.#metadata(),
       log: new QuietLog({ clock: env.clock, log: env.log, intervalMs: LOG_INTERVAL_MS }),
     })
     this.#store = new GuardedStore({ store: folder, fence: this.#fence, deletions })
     this.#reading = new TierReading({
-      ...{ env, metrics, directory: dataDir },
-      ...{ store: this.#store, lists: this.#lists },
+      env,
+      metrics,
+      directory: dataDir,
+      store: this.#store,
+      lists: this.#lists,
       isFenced: () => this.#fence.isFenced,
       config: () => controller.brokerConfigs(),
       ...(bounds.partBytes === undefined ? {} : { partBytes: bounds.partBytes }),
@@ -102,7 +110,11 @@ export class ObjectStorage {
     const { env, nodeId, controller, metrics, closing, bounds } = this.#options
     this.#fence.start()
     const copying = new Copying({
-      ...{ env, metrics, store: this.#store, lists: this.#lists, register: this.#tiers },
+      env,
+      metrics,
+      store: this.#store,
+      lists: this.#lists,
+      register: this.#tiers,
       ...bounds,
       clusterId: controller.image.clusterId,
       partitions: () => copied(broker.partitions, this.#tiers),
@@ -114,7 +126,9 @@ export class ObjectStorage {
     copying.start()
     void this.#tryStore()
     const cleaner = new TierCleaner({
-      ...{ env, metrics, bucket: { store: this.#store, lists: this.#lists } },
+      env,
+      metrics,
+      bucket: { store: this.#store, lists: this.#lists },
       metadata: this.#metadata(),
       replicas: () => broker.partitions.all(),
       isController: () => controller.controllerId === nodeId,
@@ -123,7 +137,10 @@ export class ObjectStorage {
     closing.add('cleaning of the object store', () => cleaner.close())
     cleaner.start()
     return new TierAdmin({
-      ...{ store: this.#store, metadata: this.#metadata(), cleaner, fence: this.#fence },
+      store: this.#store,
+      metadata: this.#metadata(),
+      cleaner,
+      fence: this.#fence,
       env,
       repair: (log) => copying.repair(log),
       topicName: (topicId) => this.#topicName(topicId),

@@ -61,13 +61,19 @@ export async function openMetadata(
     ...(formed === undefined ? {} : { clusterId: formed }),
   })
   const losses = lossAdmin({
-    ...{ ...parts, log: env.log, metadata: () => known.metadata },
+    ...parts,
+    log: env.log,
+    metadata: () => known.metadata,
     checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
   })
   await http.offer(losses)
   const local = await unlessRemoved(
     Controller.open({
-      ...{ log, nodeId, env, staticConfigs, levels },
+      log,
+      nodeId,
+      env,
+      staticConfigs,
+      levels,
       ...(isCluster ? { members: voters } : {}),
       isUp: (peer) => node.cluster.takesReplicas(peer),
       buildOf: (peer) => node.cluster.buildOf(peer),

@@ -29,7 +29,10 @@ export function openScaling(parts: {
   const { env, nodeId, dataDir, node, host, controller, log, metrics, closing } = parts
   const { cluster } = node
   const probe = new NodeClusterProbe({
-    ...{ env, dataDir, host, calls: cluster.calls },
+    env,
+    dataDir,
+    host,
+    calls: cluster.calls,
     knowsMethod: (peer, method) => (cluster.buildOf(peer)?.lastCall ?? 0) >= method,
     isTrusted: (peer) => cluster.takesReplicas(peer),
   })
@@ -37,7 +40,9 @@ export function openScaling(parts: {
   const shared = { timers: env.timers, tracker, metadataVoters: () => log.voters }
   declareScalingMetrics(metrics, { ...shared, nodeId, metadata: controller })
   const balancer = new Balancer({
-    ...{ env, controller, probe },
+    env,
+    controller,
+    probe,
     controllerEpoch: () => (controller.controllerId === nodeId ? log.role.epoch : undefined),
   })
   closing.add('balancer', () => balancer.close())

@@ -17,8 +17,10 @@ test('a replica keeps its records where its own node does not see them in the ob
   }
   await cluster.boot(...cluster.ids)
   const configs = {
-    ...{ 'remote.storage.enable': 'true', 'segment.bytes': '1000000' },
-    ...{ 'retention.ms': '-1', 'local.retention.bytes': '1' },
+    'remote.storage.enable': 'true',
+    'segment.bytes': '1000000',
+    'retention.ms': '-1',
+    'local.retention.bytes': '1',
   }
   await cluster.create('t', { replicas: 3, configs })
   const leader = cluster.leaderOf('t')!

@@ -77,7 +77,9 @@ test('a node says why it does not reach the others while the cluster forms', asy
   ]
   const start = (nodeId: number, http?: { host: string; port: number }): Promise<Chronik> =>
     Chronik.start({
-      ...{ env, nodeId, ...(http && { http }) },
+      env,
+      nodeId,
+      ...(http && { http }),
       cluster: { raft: { host: '127.0.0.1', port: port + nodeId }, peers },
     })
   const one = start(1, { host: '127.0.0.1', port })

@@ -76,8 +76,15 @@ test('every int64 field of every request takes the limits of its type', async ()
   const producer = { transactionalId: 'x', transactionTimeoutMs: 60_000 }
   assert.equal((await cluster.settle(client.send(APIS.InitProducerId, 4, producer))).errorCode, 0)
   const given = {
-    ...{ name: 't', topic: 't', topicId: topics[0]?.topicId, groupId: 'g', v3AndBelowTransactionalId: 'x' },
-    ...{ acks: -1, records: batchOf(['a']), maxBytes: 1_000, partitionMaxBytes: 1_000 },
+    name: 't',
+    topic: 't',
+    topicId: topics[0]?.topicId,
+    groupId: 'g',
+    v3AndBelowTransactionalId: 'x',
+    acks: -1,
+    records: batchOf(['a']),
+    maxBytes: 1_000,
+    partitionMaxBytes: 1_000,
   }
   const tried = new Set<string>()
   for (const api of Object.values(APIS) as readonly AnyApi[]) {

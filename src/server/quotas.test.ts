@@ -18,8 +18,8 @@ async function setQuotas(
   values: Readonly<Record<string, number | null>>,
 ): Promise<number | undefined> {
   const client = await cluster.connect(cluster.up.at(-1)!)
-  const ops = Object.entries(values).map(([key, value]) => ({ ...{ key, value: value ?? 0, remove: value === null } }))
-  const parts = Object.entries(entity).map(([entityType, entityName]) => ({ ...{ entityType, entityName } }))
+  const ops = Object.entries(values).map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }))
+  const parts = Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))
   const request = { entries: [{ entity: parts, ops }], validateOnly: false }
   const { entries } = await cluster.settle(client.send(APIS.AlterClientQuotas, 1, request))
   client.close()

@@ -107,7 +107,10 @@ function openAlone(options: ReplicationOptions): NodeReplication {
     throw new OptionsError(`${dataDir} belongs to node ${nodeId} of a cluster with the nodes ${names(members)}; ${how}`)
   }
   return {
-    ...{ node, voters, clusterId: descriptor?.clusterId, isCluster: false },
+    node,
+    voters,
+    clusterId: descriptor?.clusterId,
+    isCluster: false,
     removed: new Promise(() => {}),
     unlessRemoved: (work) => work,
     followMetadata: () => {},
@@ -118,13 +121,14 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   const { env, nodeId, store, dataDir, file, closing } = options
   const self = { nodeId, ...raftAddressOf(nodeId, cluster) }
   const peers = foundersOf(cluster)
-  const membership = new MemberTable({
-    ...{ env, dataDir, peers, file },
-    self: { ...self, directoryId: store.directoryId },
-  })
+  const membership = new MemberTable({ env, dataDir, peers, file, self: { ...self, directoryId: store.directoryId } })
   closing.add('members', () => membership.close())
   const node = await MultiRaft.open({
-    ...{ env, nodeId, store, timing: DEFAULT_TIMING, levels: options.levels },
+    env,
+    nodeId,
+    store,
+    timing: DEFAULT_TIMING,
+    levels: options.levels,
     ...observing(options),
     cluster: {
       listen: cluster.raft,
@@ -142,7 +146,10 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   const guard = new ClusterGuard({ ...options, membership, configured: [...seeds, ...peers] })
   const admission = new Admission({ membership, store, isUp: (peer) => node.isUp(peer) })
   const exchange = new ListExchange({
-    ...{ env, cluster: node.cluster, membership, seeds },
+    env,
+    cluster: node.cluster,
+    membership,
+    seeds,
     formerAddresses: () => guard.formerAddresses(),
     kafkaPortsAt: (address) => guard.kafkaPortsAt(address),
     onOtherCluster: (other) => guard.onOtherCluster(other),
@@ -154,7 +161,10 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
     if (addressesChanged) formation.announceMembers(node.cluster.peers)
   })
   const losses = new LossAcceptance({
-    ...{ nodeId, random: env.random, calls: node.cluster.calls, formation },
+    nodeId,
+    random: env.random,
+    calls: node.cluster.calls,
+    formation,
     get nodes() {
       return [nodeId, ...node.cluster.peers].toSorted((a, b) => a - b)
     },
@@ -207,7 +217,11 @@ function newFormation(
   const { env, nodeId, store, dataDir, closing } = options
   const { node, membership, founders, stored, delay } = parts
   const formation = new Formation({
-    ...{ timers: env.timers, log: env.log, store, membership, peers: founders },
+    timers: env.timers,
+    log: env.log,
+    store,
+    membership,
+    peers: founders,
     self: { nodeId, directoryId: store.directoryId, presentId: store.presentId },
     delay,
     lostDirectory: options.cluster?.lostDirectory,

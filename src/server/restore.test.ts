@@ -71,8 +71,13 @@ const COMPACTED = {
   'delete.retention.ms': '0',
 }
 const RULE = {
-  ...{ resourceType: 2, resourceName: 'orders', patternType: 3 },
-  ...{ principal: 'User:alice', host: '*', operation: 3, permission: 3 },
+  resourceType: 2,
+  resourceName: 'orders',
+  patternType: 3,
+  principal: 'User:alice',
+  host: '*',
+  operation: 3,
+  permission: 3,
 }
 const CONTROLLED = {
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -107,7 +112,8 @@ async function sendBatch(
   const client = await cluster.connect(cluster.leaderOf(topic)!)
   const { responses } = await cluster.settle(
     client.send(produce, 9, {
-      ...{ acks: -1, timeoutMs: 9_000 },
+      acks: -1,
+      timeoutMs: 9_000,
       topicData: [{ name: topic, partitionData: [{ index: 0, records }] }],
     }),
   )

@@ -242,9 +242,13 @@ test('ACLs apply per subject, changes are audited, and limits name their config'
     },
   })
   const rules = [AclOperation.read, AclOperation.write, AclOperation.alterConfigs].map((operation) => ({
-    ...{ resourceType: AclResource.topic, resourceName: '/subjects/orders-', operation },
-    ...{ patternType: PatternType.prefixed, permission: Permission.allow },
-    ...{ principal: 'User:alice', host: '*' },
+    resourceType: AclResource.topic,
+    resourceName: '/subjects/orders-',
+    operation,
+    patternType: PatternType.prefixed,
+    permission: Permission.allow,
+    principal: 'User:alice',
+    host: '*',
   }))
   await cluster.settle(addAccessRules(cluster.client(), rules))
   const alice = new RegistryClient(cluster, 1, 'alice')

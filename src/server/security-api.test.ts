@@ -72,8 +72,12 @@ test('every user that is listed can be named in a request', async () => {
 })
 
 const ON_CLUSTER = {
-  ...{ principal: 'User:carol', host: '*', permission: 'allow' },
-  ...{ resource: 'cluster', name: 'kafka-cluster', prefix: false },
+  principal: 'User:carol',
+  host: '*',
+  permission: 'allow',
+  resource: 'cluster',
+  name: 'kafka-cluster',
+  prefix: false,
 } as const
 
 test('an ACL is stored as given, and only the one that is named is deleted', async () => {

@@ -15,7 +15,8 @@ const { ACCEPT, RELEASE, REJECT } = AcknowledgeType
 const STATE = '__share_group_state'
 
 const CONFIG = {
-  ...{ 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' },
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
   // A node that returns would take its leaderships back, and end the locks once more.
   'auto.leader.rebalance.enable': 'false',
   'share.coordinator.state.topic.num.partitions': '1',
@@ -68,7 +69,8 @@ async function queue(
 
 test('acceptances, back-offs and owed dead letters survive the coordinator and the leader', async () => {
   const { cluster, connect, member, total } = await queue({
-    ...{ 'errors.deadletterqueue.topic.name': 'dlq.jobs', 'chronik.share.retry.backoff.ms': '10000' },
+    'errors.deadletterqueue.topic.name': 'dlq.jobs',
+    'chronik.share.retry.backoff.ms': '10000',
     'share.record.lock.duration.ms': '15000',
   })
   const [leader, coordinator] = [cluster.leaderOf('jobs')!, cluster.leaderOf(STATE)!]
@@ -198,8 +200,10 @@ test('records in tiered storage are delivered, and copied into their dead letter
     {
       cluster: new TieredWorld().cluster('node', 1).sim,
       configs: {
-        ...{ 'remote.storage.enable': 'true', 'segment.bytes': '4096' },
-        ...{ 'retention.ms': '-1', 'local.retention.bytes': '1' },
+        'remote.storage.enable': 'true',
+        'segment.bytes': '4096',
+        'retention.ms': '-1',
+        'local.retention.bytes': '1',
       },
     },
   )

@@ -50,7 +50,9 @@ test('a client learns and changes nothing of a topic that it is denied, and chan
   const heartbeat = (memberEpoch: number) =>
     cluster.settle(
       client.send(APIS.ShareGroupHeartbeat, 1, {
-        ...{ groupId: 'g', memberId: 'm', memberEpoch },
+        groupId: 'g',
+        memberId: 'm',
+        memberEpoch,
         subscribedTopicNames: memberEpoch === 0 ? both : null,
       }),
     )

@@ -21,8 +21,10 @@ test('aborted records stay hidden in the bucket, on a replica that never saw the
   for (const id of sim.ids) sim.configs.set(id, SMALL_INTERNAL_TOPICS)
   await cluster.boot()
   const configs = {
-    ...{ 'remote.storage.enable': 'true', 'segment.bytes': '4096' },
-    ...{ 'retention.ms': '-1', 'local.retention.bytes': '1' },
+    'remote.storage.enable': 'true',
+    'segment.bytes': '4096',
+    'retention.ms': '-1',
+    'local.retention.bytes': '1',
   }
   await sim.create('t', { assignments: [[1, 2, 3]], configs })
   const client = sim.client()

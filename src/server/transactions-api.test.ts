@@ -34,7 +34,9 @@ let client: Cluster
 
 before(async () => {
   node = await Chronik.start({
-    ...{ env: { ...nodeEnv(), log }, authorizer, http: { host: '127.0.0.1', port: 0 } },
+    env: { ...nodeEnv(), log },
+    authorizer,
+    http: { host: '127.0.0.1', port: 0 },
     config: {
       'offsets.topic.num.partitions': '1',
       'transaction.state.log.num.partitions': '1',

@@ -27,7 +27,10 @@ class World {
       const at = (port: number) => ({ host: `node-${id}`, port })
       const peers = IDS.map((nodeId) => ({ nodeId, host: `node-${nodeId}`, port: 9192 }))
       const node = await Chronik.start({
-        ...{ nodeId: id, dataDir: '/data', firstUser, ...options },
+        nodeId: id,
+        dataDir: '/data',
+        firstUser,
+        ...options,
         env: this.simulation.host(`node-${id}`).boot(),
         listeners: [{ name: NAME, securityProtocol: NAME, ...at(9092) }],
         cluster: { raft: at(9192), peers, secret: 'known to all nodes of this test' },
@@ -47,7 +50,9 @@ class World {
   /** As a client of one node. */
   async as<T>(id: number, login: ClientLogin, action: (cluster: Cluster) => Promise<T>): Promise<T> {
     const cluster = new Cluster(this.client, {
-      ...{ bootstrap: [{ host: `node-${id}`, port: 9092 }], login, requestTimeoutMs: 5_000 },
+      bootstrap: [{ host: `node-${id}`, port: 9092 }],
+      login,
+      requestTimeoutMs: 5_000,
     })
     try {
       const done = cluster.refresh([]).then(() => action(cluster))

@@ -12,7 +12,10 @@ import { StateCommandKind, stateCallRequest, stateCallResponse } from './state/s
 const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const id = { groupId: 'workers', ...partition }
 const state = {
-  ...{ stateEpoch: 4, leaderEpoch: 5, startOffset: 10, createTimestamp: 1_700_000_000_000 },
+  stateEpoch: 4,
+  leaderEpoch: 5,
+  startOffset: 10,
+  createTimestamp: 1_700_000_000_000,
   stateBatches: [{ firstOffset: 11, lastOffset: 12, deliveryState: 3, deliveryCount: 2, retryAtMs: 77 }],
   totals: { redelivered: 9, archived: 2, deadLettered: 1 },
 }

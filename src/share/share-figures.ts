@@ -48,7 +48,14 @@ export function shareFiguresOf(topic: string, state: ReportedState, leader: Lead
   const { endOffset, inFlight, deadLetterError } = leader
   const lag = shareLag(state, leader)
   return {
-    ...{ topicId, topic, partition, startOffset, leaderEpoch, endOffset, lag, inFlight },
+    topicId,
+    topic,
+    partition,
+    startOffset,
+    leaderEpoch,
+    endOffset,
+    lag,
+    inFlight,
     waiting: lag < 0 ? -1 : Math.max(0, lag - inFlight - archivingCount),
     awaitingDeadLetter: archivingCount,
     ...totals,

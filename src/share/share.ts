@@ -91,7 +91,10 @@ export class Share {
 
   declareMetrics(metrics: Metrics, ends: Pick<ShareMetricSources, 'endOf' | 'skippedFrom'>): void {
     declareShareMetrics(metrics, {
-      ...{ cluster: this.#cluster, coordinator: this.coordinator, partitions: this.#partitions, ...ends },
+      cluster: this.#cluster,
+      coordinator: this.coordinator,
+      partitions: this.#partitions,
+      ...ends,
       sessionCount: () => this.requests.sessions.size,
       cacheBytes: () => this.#cache.bytes,
     })

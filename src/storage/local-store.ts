@@ -426,7 +426,10 @@ export class LocalStore implements Store {
       reads: this.#reads,
       snapshots: (log, path) => this.#newSnapshots(log, path),
       txnIndex: new TxnIndexFiles({
-        ...{ disk, host, logger, directory },
+        disk,
+        host,
+        logger,
+        directory,
         ready: () => this.#segments.ensureDirectory(directory),
         mayExist: created && this.#level >= Level.TRANSACTIONS,
       }),

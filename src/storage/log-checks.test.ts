@@ -9,7 +9,9 @@ import { position } from './testing/world.ts'
 
 /** Epoch 1 from 0 to 4, epoch 2 to 6, epoch 4 to 9. Its bytes begin at 2. */
 const log = {
-  ...{ logStart: asOffset(0), localStart: asLocalStart(2), end: position(4, 9) },
+  logStart: asOffset(0),
+  localStart: asLocalStart(2),
+  end: position(4, 9),
   epochs: new EpochTable(
     [
       [1, 0],

@@ -72,10 +72,7 @@ async function oneSegment(world: World) {
     tail: new LogTail(new TailCache(0)),
     reads: new LogReads(reader, new NextReads(world.env.timers, Infinity)),
     snapshots: (owner, directory) => new SnapshotFiles({ disk, logger, log: owner, directory, ready }),
-    txnIndex: new TxnIndexFiles({
-      ...{ disk, logger, ready, host: world.env.host },
-      ...{ directory: path, mayExist: false },
-    }),
+    txnIndex: new TxnIndexFiles({ disk, logger, ready, host: world.env.host, directory: path, mayExist: false }),
     created: true,
   })
   const logFiles = new LogFiles({

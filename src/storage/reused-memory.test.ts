@@ -7,8 +7,12 @@ import { append, create, found, position, World } from './testing/world.ts'
 
 /** Every append goes through the journal, which has room for all, and is written back after a second. */
 const JOURNALED = {
-  ...{ tailCacheBytes: 0, directBytesMin: 1 << 20, idleWritebackMs: 1000 },
-  ...{ journalFirstFileBytes: 64 * 1024, journalFileBytes: 64 * 1024, dirtyBytesMax: 1 << 20 },
+  tailCacheBytes: 0,
+  directBytesMin: 1 << 20,
+  idleWritebackMs: 1000,
+  journalFirstFileBytes: 64 * 1024,
+  journalFileBytes: 64 * 1024,
+  dirtyBytesMax: 1 << 20,
 }
 
 test('a batch that the log start passes in its own frame stays whole until that is written', async () => {

@@ -11,9 +11,16 @@ const KIB = 1024
 const LIMIT = 256 * KIB
 /** Only the memory limit causes writebacks. */
 const OPTIONS: Partial<OpenStoreOptions> = {
-  ...{ journalFileBytes: 1 << 20, journalFirstFileBytes: 1 << 20, journalBytesMax: 1 << 24 },
-  ...{ directBytesMin: 1 << 20, writebackBytes: 1 << 20, idleWritebackMs: 1_000_000 },
-  ...{ dirtyBytesMax: LIMIT, queuedBytesMax: LIMIT, tailCacheBytes: 0, maxOpenFiles: 64 },
+  journalFileBytes: 1 << 20,
+  journalFirstFileBytes: 1 << 20,
+  journalBytesMax: 1 << 24,
+  directBytesMin: 1 << 20,
+  writebackBytes: 1 << 20,
+  idleWritebackMs: 1_000_000,
+  dirtyBytesMax: LIMIT,
+  queuedBytesMax: LIMIT,
+  tailCacheBytes: 0,
+  maxOpenFiles: 64,
   priorityOf: (folder) => (folder.startsWith('metadata') ? 'metadata' : 'records'),
 }
 

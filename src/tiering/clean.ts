@@ -137,7 +137,7 @@ export class TierCleaner {
     if (count === 0) return
     this.#metrics.count(found, true)
     const first = objects[0]?.name
-    this.#options.env.log.info('deleted orphaned objects from the bucket', { ...{ count, bytes, first } })
+    this.#options.env.log.info('deleted orphaned objects from the bucket', { count, bytes, first })
   }
 
   /** One that fails does not keep the others from it. */

@@ -194,7 +194,14 @@ export class Copying {
   #writerOptions({ log, topic, transactions }: CopiedPartition): TierWriterOptions {
     const { env, clusterId, store, lists, register, limits } = this.#options
     return {
-      ...{ env, clusterId, store, lists, register, log, topic, transactions },
+      env,
+      clusterId,
+      store,
+      lists,
+      register,
+      log,
+      topic,
+      transactions,
       epoch: log.role.epoch,
       disposal: this.#disposal,
       times: this.#pace,

@@ -34,7 +34,10 @@ function opened({ memoryParts = 8, diskParts = 20, requestsMax = 2, getMs = 100 
   }
   const files = new CacheFiles(env, { directory: '/data/cache', bytesMax: diskParts * PART, freeBytesMin: 10 * PART })
   const cache = new ObjectCache({
-    ...{ store, files, clock: env.clock, memoryBytesMax: memoryParts * PART },
+    store,
+    files,
+    clock: env.clock,
+    memoryBytesMax: memoryParts * PART,
     requestsMax: () => requestsMax,
     metrics: new TierReadMetrics(metrics),
   })
@@ -58,7 +61,7 @@ function opened({ memoryParts = 8, diskParts = 20, requestsMax = 2, getMs = 100 
     ].find((series) => label === undefined || series?.labels[0] === label)?.value
   const settle = <T>(promise: Promise<T>) => simulation.settle(promise, { withinMs: 60_000 })
   const pass = (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms })
-  return { ...{ simulation, host, env, store, files, cache }, part, read, asked, value, settle, pass, running }
+  return { simulation, host, env, store, files, cache, part, read, asked, value, settle, pass, running }
 }
 
 test('memory and disk stay within their bounds, and what is on disk is not fetched again', async () => {

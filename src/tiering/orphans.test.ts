@@ -102,9 +102,7 @@ test('what older leaders left is an orphan, unless the manifest in force leads t
   const page = first.page([first.segment(0), first.segment(10)])
   const trimmed = first.segment(70)
   const garbage = [trimmed.records, trimmed.extras]
-  const kept = second.manifest([second.segment(20)], {
-    ...{ pages: [page], start: asOffset(0), garbage, setAside: [lost] },
-  })
+  const kept = second.manifest([second.segment(20)], { pages: [page], start: asOffset(0), garbage, setAside: [lost] })
   store.objects.set(`topics/${topicId}/3/notes.txt`, ONE_BYTE)
   const before = names()
   const late = first.segment(20)

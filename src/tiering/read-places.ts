@@ -69,7 +69,8 @@ export class ReadPlaces {
       segment: isAtEnd ? undefined : segment,
       start: { position: isAtEnd ? 0 : hint.position, baseOffset: offset },
       ahead: hasWaited ? Math.min(AHEAD_MAX, Math.max(1, place.ahead * 2)) : Math.max(1, place.ahead - 1 / 16),
-      ...{ reader: place.reader, before: from },
+      reader: place.reader,
+      before: from,
     }
     if (place.before !== undefined) this.#places.delete(place.before)
     this.#places.delete(offset)

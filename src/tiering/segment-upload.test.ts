@@ -95,9 +95,7 @@ test('a segment with too many abort markers is uploaded in parts, each with its 
     [4, 6],
     [7, 8],
     [3, 500],
-  ].map(([first, last], producerId) => ({
-    ...{ producerId, firstOffset: asOffset(first!), lastOffset: asOffset(last!) },
-  }))
+  ].map(([first, last], producerId) => ({ producerId, firstOffset: asOffset(first!), lastOffset: asOffset(last!) }))
   const { world, log, store, run, transactions } = await filled(aborted)
   const [first] = log.segments()
   const head = await run(first!)

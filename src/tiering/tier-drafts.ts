@@ -34,7 +34,12 @@ export function emptyTier(
   const end = positionAt(epochs, start)
   const known = epochs.entries.filter(({ epoch }) => epoch <= end.epoch)
   return {
-    ...{ clusterId, topic, topicId, partition, start, end },
+    clusterId,
+    topic,
+    topicId,
+    partition,
+    start,
+    end,
     epochs: epochsFrom(start, known),
     pages: [],
     segments: [],

@@ -170,7 +170,7 @@ export class TierManifests {
     const { partition, start, end } = manifest
     env.log.warn(
       'the committed manifest is missing: adopted the newest complete manifest (list of tiered segments) in the bucket',
-      { ...{ topic, partition, gone: before, from: start, to: end.offset } },
+      { topic, partition, gone: before, from: start, to: end.offset },
     )
     return manifest
   }

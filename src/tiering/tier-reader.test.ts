@@ -13,7 +13,9 @@ import type { BatchPlan } from './testing/tiered-log.ts'
 const END = asOffset(Number.MAX_SAFE_INTEGER)
 
 const plan = (given: Partial<BatchPlan> = {}): BatchPlan => ({
-  ...{ records: 3, valueBytes: 300, timestampMs: 1000 },
+  records: 3,
+  valueBytes: 300,
+  timestampMs: 1000,
   ...given,
 })
 

@@ -71,8 +71,11 @@ export class OrphanFinder {
     const { producerId, producerEpoch, firstOffset } = transaction
     this.#options.aborts.add()
     this.#options.env.log.warn('aborted an orphaned transaction, which no coordinator held', {
-      ...{ topic: participant.topic, partition: participant.index },
-      ...{ producerId, producerEpoch, firstOffset },
+      topic: participant.topic,
+      partition: participant.index,
+      producerId,
+      producerEpoch,
+      firstOffset,
     })
     return errorCode
   }

@@ -53,7 +53,11 @@ export class TransactionCoordinator implements TransactionJoinPort {
     const bounds = (this.#bounds = new BoundLog(env))
     const metrics = declareTransactionMetrics(options.metrics, () => this.#serving().map((shard) => shard.counts()))
     const shared = {
-      ...{ env, configs, retries, metrics, bounds },
+      env,
+      configs,
+      retries,
+      metrics,
+      bounds,
       seldomLog: new SeldomLog(env),
       markers: new MarkerSender({ env, cluster, rpcs, retries }),
       totalWeight: () => [...this.#router.all()].reduce((sum, { weight }) => sum + weight, 0),

@@ -77,8 +77,12 @@ export class TieredTopic {
     const input = await packageIndex(path.join(this.#context.directory, 'tiered'), RECORDS)
     this.expected = expectedDigests(input, PARTITIONS)
     await this.client('java').produce({
-      ...{ topic: this.topic, file: input.file, codec: 'none' },
-      ...{ from: 0, to: input.count, partitions: PARTITIONS },
+      topic: this.topic,
+      file: input.file,
+      codec: 'none',
+      from: 0,
+      to: input.count,
+      partitions: PARTITIONS,
     })
     await waitFor(
       'old records to be in the bucket alone',

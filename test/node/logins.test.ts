@@ -103,7 +103,9 @@ test('both log in with a token of an identity provider', async (t) => {
   await assert.rejects(wrong.connect())
   await wrong.disconnect()
   const other = new Admin({
-    ...{ clientId: 'test', bootstrapBrokers: [bootstrap], retries: 0 },
+    clientId: 'test',
+    bootstrapBrokers: [bootstrap],
+    retries: 0,
     sasl: { mechanism: 'OAUTHBEARER', token: tokenFor('kafka') },
   })
   assert.deepEqual(await other.listTopics(), [])

@@ -39,8 +39,13 @@ function isAnswered(record: NotedRecord): record is NotedRecord & { readonly off
 function notedOf({ key, value, headers, ...place }: ConsumedRecord): NotedRecord {
   const { topic, partition, offset, timestampMs } = place
   return {
-    ...{ topic, partition, offset, timestampMs },
-    ...{ key: textOf(key), value: textOf(value), headers: notedHeaders(headers) },
+    topic,
+    partition,
+    offset,
+    timestampMs,
+    key: textOf(key),
+    value: textOf(value),
+    headers: notedHeaders(headers),
   }
 }
 

@@ -19,7 +19,9 @@ export async function describeCluster(
       partitions.map(({ partition }) => ({ topic: name, partition, at: 'beginning' })),
     )
     topics.push({
-      ...{ name, topicId, replicas: partitions.map(({ replicas }) => replicas) },
+      name,
+      topicId,
+      replicas: partitions.map(({ replicas }) => replicas),
       logStarts: starts.map(({ offset }) => offset),
       configs: await configsOf(cluster, 'topic', name),
     })

@@ -77,7 +77,10 @@ async function write(): Promise<void> {
     30_000,
   )
   const reader = new GroupConsumer(client, {
-    ...{ groupId: 'readers', topics: ['t'], protocol: 'consumer', startAt: 'beginning' },
+    groupId: 'readers',
+    topics: ['t'],
+    protocol: 'consumer',
+    startAt: 'beginning',
     autoCommitMs: undefined,
   })
   while (reader.assignment.length === 0) await cluster.settle(reader.poll(100))

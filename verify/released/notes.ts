@@ -52,8 +52,13 @@ export class Notes {
   async send(producer: Producer, record: PlacedRecord): Promise<void> {
     const { topic, partition, headers = [] } = record
     const noted = {
-      ...{ topic, partition, offset: null, timestampMs: null },
-      ...{ key: textOf(record.key), value: textOf(record.value), headers: notedHeaders(headers) },
+      topic,
+      partition,
+      offset: null,
+      timestampMs: null,
+      key: textOf(record.key),
+      value: textOf(record.value),
+      headers: notedHeaders(headers),
     }
     try {
       const { offset, timestampMs } = await producer.send(record)
@@ -81,8 +86,12 @@ export class Notes {
     this.#batches.push({ ...place, baseOffset, base64: Buffer.from(batch).toString('base64') })
     for (const { offset, key, value, headers } of dataRecordsIn(batch)) {
       this.#records.push({
-        ...{ ...place, offset: baseOffset + offset, timestampMs },
-        ...{ key: textOf(key), value: textOf(value), headers: notedHeaders(headers) },
+        ...place,
+        offset: baseOffset + offset,
+        timestampMs,
+        key: textOf(key),
+        value: textOf(value),
+        headers: notedHeaders(headers),
       })
     }
   }

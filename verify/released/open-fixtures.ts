@@ -153,7 +153,9 @@ async function checkGroup(cluster: Cluster, { groupId, offsets, member }: NotedG
   }
   const topics = [...new Set(offsets.map(({ topic }) => topic))]
   const consumer = new GroupConsumer(cluster, {
-    ...{ groupId, topics, autoCommitMs: undefined },
+    groupId,
+    topics,
+    autoCommitMs: undefined,
     // Where the coordinator moves just when it leaves, the next one waits until its session ends.
     sessionTimeoutMs: SESSION_MS_MIN,
   })

@@ -43,7 +43,9 @@ export class Reopened {
     const peers = all.filter(({ nodeId }) => !joined.includes(nodeId))
     const started = all.map((raft) =>
       Chronik.start({
-        ...{ env, nodeId: raft.nodeId, dataDir: path.join(root, String(raft.nodeId)) },
+        env,
+        nodeId: raft.nodeId,
+        dataDir: path.join(root, String(raft.nodeId)),
         ...(nodes.length > 1 ? { cluster: peers.includes(raft) ? { raft, peers } : { raft, join: peers } } : {}),
         http: { host: '127.0.0.1', port: 0 },
         config: { 'group.initial.rebalance.delay.ms': '0', ...config },

@@ -21,7 +21,9 @@ test('it waits for them, and goes when they are back; they go when they are told
   const start = async (id: number, build: Build): Promise<void> => {
     const host = `node-${id}`
     const node = await products[build]!.start({
-      ...{ nodeId: id, dataDir: '/data', listeners: [{ name: 'PLAINTEXT', host, port: 9092 }] },
+      nodeId: id,
+      dataDir: '/data',
+      listeners: [{ name: 'PLAINTEXT', host, port: 9092 }],
       cluster: { raft: { host, port: 9192 }, peers: PEERS, secret: 'known to all nodes' },
       config: build === 'today' ? { 'chronik.stop.wait.ms': String(WAIT_MS) } : {},
       env: simulation.host(host).boot(),

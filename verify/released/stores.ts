@@ -18,9 +18,13 @@ export const TIERED_TOPIC = 'tiered'
 
 /** On a resource that nobody uses, so that the fixture's anonymous clients may do everything else. */
 const ACL: AccessRule = {
-  ...{ resourceType: AclResource.topic, resourceName: 'billing.', patternType: PatternType.prefixed },
-  ...{ principal: 'User:billing', host: WILDCARD },
-  ...{ operation: AclOperation.read, permission: Permission.allow },
+  resourceType: AclResource.topic,
+  resourceName: 'billing.',
+  patternType: PatternType.prefixed,
+  principal: 'User:billing',
+  host: WILDCARD,
+  operation: AclOperation.read,
+  permission: Permission.allow,
 }
 
 export const storeConfigs = (root: string): Readonly<Record<string, string>> => ({

@@ -95,7 +95,9 @@ async function writeKeys(notes: Notes, rounds: number): Promise<void> {
     for (let key = 0; key < KEYS; key++) {
       const isDeleted = round === rounds - 1 && key % 3 === 0
       await notes.send(producer, {
-        ...{ topic: COMPACTED, partition: 0, key: bytes(`key ${key}`) },
+        topic: COMPACTED,
+        partition: 0,
+        key: bytes(`key ${key}`),
         value: isDeleted ? null : bytes(`round ${round} `.padEnd(200, '.')),
       })
     }
@@ -136,7 +138,10 @@ export async function formGroups(
 ): Promise<{ readonly groups: readonly NotedGroup[]; readonly member: GroupConsumer }> {
   const open = async (groupId: string, sessionTimeoutMs: number): Promise<GroupConsumer> => {
     const consumer = new GroupConsumer(cluster, {
-      ...{ groupId, topics: [SPREAD], startAt: 'beginning', autoCommitMs: undefined },
+      groupId,
+      topics: [SPREAD],
+      startAt: 'beginning',
+      autoCommitMs: undefined,
       sessionTimeoutMs,
     })
     await consumer.poll(5_000)

@@ -94,8 +94,11 @@ class Nodes {
     const servers = ids.map(
       (nodeId, i) =>
         new ChronikServer({
-          ...{ directory: path.join(root, String(nodeId)), program: [program], nodeId },
-          ...{ port: base + 2 * i, httpPort: base + 2 * i + 1 },
+          directory: path.join(root, String(nodeId)),
+          program: [program],
+          nodeId,
+          port: base + 2 * i,
+          httpPort: base + 2 * i + 1,
           settings: [
             ...settings.flatMap((setting) => ['--set', setting]),
             ...(ids.length > 1 ? ['--peers', raft.join()] : []),

@@ -26,7 +26,9 @@ export class MachineProcess {
 
   constructor(flags: readonly string[], program = CHRONIK) {
     this.#child = startChild({
-      ...{ program, args: ['start', '--stop-with-stdin', ...flags], environment: process.env },
+      program,
+      args: ['start', '--stop-with-stdin', ...flags],
+      environment: process.env,
       onLine: (line) => (this.output += `${line}\n`),
       onExit: ({ code }) => {
         this.#hasExited = true

@@ -39,7 +39,9 @@ export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig 
   const store = plan.tiering && new SimS3(simulation)
   const tiers = store && new TierWatch(store, invariants, report)
   const departures = new Departures({
-    ...{ nodes: plan.nodes, waitMs: plan.stopWaitMs, report },
+    nodes: plan.nodes,
+    waitMs: plan.stopWaitMs,
+    report,
     nowMs: () => simulation.nowMs,
   })
   const machines: readonly SimNode[] = Array.from(
@@ -50,7 +52,11 @@ export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig 
   const inService = (): SimNode[] => machines.filter(({ service }) => service === 'in')
   const faults = new Faults(
     {
-      ...{ simulation, store, clients, crashClient, leaders },
+      simulation,
+      store,
+      clients,
+      crashClient,
+      leaders,
       get nodes() {
         return inService()
       },
@@ -58,7 +64,11 @@ export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig 
     simulation.chance.split('faults'),
   )
   return {
-    ...{ machines, faults, tiers, wayBack, leaders },
+    machines,
+    faults,
+    tiers,
+    wayBack,
+    leaders,
     get nodes() {
       return inService()
     },

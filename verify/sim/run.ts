@@ -58,7 +58,12 @@ export async function runSeed(options: SeedOptions & { readonly mode: Mode }): P
     watchUnknownFrames(withBug(env, nodeId), (text) => report({ name: 'node-failed', where: `node ${nodeId}`, text }))
   const { invariants } = world
   const { nodes, faults, tiers, wayBack, leaders } = buildRig({
-    ...{ simulation, plan, products, wrap, invariants, report },
+    simulation,
+    plan,
+    products,
+    wrap,
+    invariants,
+    report,
     clients: () => world.running(),
     crashClient: (role) => world.crashClient(role),
   })
@@ -130,7 +135,8 @@ async function createLasting(client: Client): Promise<void> {
   const { partitions, nodes } = world.plan
   const replicationFactor = Math.min(3, nodes)
   const configs = {
-    ...{ 'retention.ms': '-1', 'retention.bytes': '-1' },
+    'retention.ms': '-1',
+    'retention.bytes': '-1',
     ...(world.tiering?.lasts === true ? tieredConfigs(client.chance) : {}),
   }
   for (;;) {

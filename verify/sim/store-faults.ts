@@ -64,8 +64,15 @@ export const STORE_STRIKES: Readonly<Record<StoreFaultName, Strike>> = {
 }
 
 const WELL: Faults = {
-  ...{ isDown: false, isFull: false, isForbidden: false, slowDown: 0, internalError: 0 },
-  ...{ lostAnswer: 0, cutAnswer: 0, slowMs: 0, listLagMs: 0 },
+  isDown: false,
+  isFull: false,
+  isForbidden: false,
+  slowDown: 0,
+  internalError: 0,
+  lostAnswer: 0,
+  cutAnswer: 0,
+  slowMs: 0,
+  listLagMs: 0,
   ...NO_ODD_ANSWERS,
 }
 

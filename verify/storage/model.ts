@@ -86,8 +86,12 @@ export function applyChange(image: Image, change: ModelChange): Image {
     }
     case 'install':
       return {
-        ...{ epochs: change.epochs, batches: [], logStart: change.logStart },
-        ...{ localStart: change.at, end: change.at, floorEpoch: change.floorEpoch },
+        epochs: change.epochs,
+        batches: [],
+        logStart: change.logStart,
+        localStart: change.at,
+        end: change.at,
+        floorEpoch: change.floorEpoch,
       }
     case 'release':
       return {

@@ -74,7 +74,12 @@ async function shareRows(here: Here, { groupId }: DescribedGroup): Promise<Offse
   const progress = [...known, ...otherPartitions(here, known).map(unstartedQueue)]
   const ends = await endsOf(here, progress)
   return progress.map(({ topic, partition, startOffset, lag, ...figures }) => ({
-    ...{ topic, partition, committed: startOffset, metadata: null, member: null, lag },
+    topic,
+    partition,
+    committed: startOffset,
+    metadata: null,
+    member: null,
+    lag,
     end: ends.get(keyOf({ topic, partition })) ?? null,
     queue: {
       waiting: lag === null || figures.inFlight === null ? null : Math.max(0, lag - figures.inFlight),

@@ -30,7 +30,12 @@ const accounts: Accounts = {
 }
 
 const request = (headers: HttpRequest['headers'] = {}, more = {}): HttpRequest => ({
-  ...{ method: 'GET', path: '/', query: '', body: '', remoteHost: '10.0.0.1', headers },
+  method: 'GET',
+  path: '/',
+  query: '',
+  body: '',
+  remoteHost: '10.0.0.1',
+  headers,
   ...more,
 })
 const basic = (text: string) => request({ authorization: `Basic ${Buffer.from(text).toString('base64')}` })

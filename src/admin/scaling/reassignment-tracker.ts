@@ -149,7 +149,12 @@ export class ReassignmentTracker {
     const isCopying = isReported && learners.some(({ bytesDone }) => bytesDone < replicaBytes)
     const running = step === undefined ? 'queued' : isCopying ? 'copying' : 'switching'
     return {
-      ...{ topic, partition, bytes, bytesCopied, obstacle, startedMs },
+      topic,
+      partition,
+      bytes,
+      bytesCopied,
+      obstacle,
+      startedMs,
       replicas: nodeIdsOf(original),
       target: nodeIdsOf(target),
       state: obstacle === null ? running : 'blocked',

@@ -78,7 +78,9 @@ export class StatsHistory {
     const atMs = clock.nowMs()
     const uptimeSeconds = Math.round((clock.monotonicMs() - this.#startedMs) / 1000)
     return {
-      ...{ nodeId, atMs, up: true },
+      nodeId,
+      atMs,
+      up: true,
       producedBytes: await sum('chronik_topic_produced_bytes_total'),
       producedRecords: await sum('chronik_topic_produced_records_total'),
       fetchedBytes: await sum('chronik_topic_fetched_bytes_total'),

@@ -21,7 +21,7 @@ export function writerEnv(seed = 1): Env {
 }
 
 export function openWriter(store: ObjectStore, options: Partial<ChainWriterOptions> = {}): Promise<ChainWriter> {
-  return ChainWriter.open({ ...{ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv() }, ...options })
+  return ChainWriter.open({ store, folder: FOLDER, clusterId: 'a cluster', env: writerEnv(), ...options })
 }
 
 /** One record for each offset. */
@@ -34,7 +34,14 @@ export function pieceOf(from: number, to: number, { partition = 0, missed = 0, l
   const batches = to === from ? new Uint8Array(0) : buildBatch(records, { codec: 'none' }).slice()
   if (to > from) stampBatch(batches, 0, from as Offset, 3 as LeaderEpoch)
   return {
-    ...{ topicId: TOPIC_ID, partition, from, to, missed, logStart, lastEpoch: 3, batches },
+    topicId: TOPIC_ID,
+    partition,
+    from,
+    to,
+    missed,
+    logStart,
+    lastEpoch: 3,
+    batches,
     maxTimestampMs: to === from ? -1 : 1000 + to - 1,
   }
 }

@@ -25,7 +25,9 @@ function triple<const Kind extends string, const Name extends string>(
 ): Triple<Kind, Name> {
   const config = (role: string, [value, min, max]: Range, dynamic: DynamicMode = 'read-only') =>
     intConfig({
-      ...{ default: value, min, dynamic },
+      default: value,
+      min,
+      dynamic,
       ...(max === undefined ? {} : { max }),
       documentation: `The ${role} of the group config ${kind}.${name}.`,
     })

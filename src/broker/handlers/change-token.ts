@@ -12,7 +12,9 @@ export interface ChangedToken {
 }
 
 export const unchangedToken = (errorCode: ErrorCode): ChangedToken => ({
-  ...{ errorCode, expiryTimestampMs: NO_TIME, throttleTimeMs: 0 },
+  errorCode,
+  expiryTimestampMs: NO_TIME,
+  throttleTimeMs: 0,
 })
 
 /** `secret`: of the token. */

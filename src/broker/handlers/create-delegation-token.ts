@@ -41,7 +41,9 @@ export class CreateDelegationTokenHandler implements ApiHandler<Request, Respons
       return this.failed(request, ErrorCode.DELEGATION_TOKEN_AUTH_DISABLED, context)
     }
     const made = await controller.createToken({
-      ...{ owner, requester, lifetimeMs: request.maxLifetimeMs },
+      owner,
+      requester,
+      lifetimeMs: request.maxLifetimeMs,
       renewers: request.renewers.map(({ principalType: type, principalName: name }) => ({ type, name })),
     })
     logTokenChange(this.#services, context, 'made', made)

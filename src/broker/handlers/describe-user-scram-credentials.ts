@@ -44,7 +44,9 @@ const found = (user: string, credentials: UserImage | undefined): Result =>
 
 function described(user: string, credentials: UserImage): Result {
   return {
-    ...{ user, errorCode: ErrorCode.NONE, errorMessage: null },
+    user,
+    errorCode: ErrorCode.NONE,
+    errorMessage: null,
     credentialInfos: Array.from(credentials, ([mechanism, { iterations }]) => ({
       mechanism: SCRAM_MECHANISMS[mechanism].number,
       iterations,

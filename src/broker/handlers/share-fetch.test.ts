@@ -48,7 +48,9 @@ async function queue(
   await reset(1, -1)
   const producer = await rig.connect()
   return {
-    ...{ rig, topicId, reset },
+    rig,
+    topicId,
+    reset,
     stateLog: rig.host.get(partitions.get(SHARE_STATE_TOPIC, 0)!.log.id)!,
     log: rig.host.get(partitions.get(topic, 0)!.log.id)!,
     send: (...values: string[]) => produce(producer, topic, batchOf(values)),
@@ -72,7 +74,13 @@ test('consumers share a partition, and only the holder of a lock acknowledges', 
   assert.equal(await one.acquire({ acks: [[0, 1, RELEASE, REJECT]] }), '0-0#2 4-4#1')
   assert.equal(await two.acknowledge([[2, 3, ACCEPT]]), 'NONE')
   assert.partialDeepStrictEqual(await figures(), {
-    ...{ startOffset: 0, endOffset: 5, lag: 2, waiting: 0, inFlight: 2, redelivered: 1, archived: 1 },
+    startOffset: 0,
+    endOffset: 5,
+    lag: 2,
+    waiting: 0,
+    inFlight: 2,
+    redelivered: 1,
+    archived: 1,
   })
 })
 

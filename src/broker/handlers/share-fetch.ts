@@ -86,7 +86,9 @@ export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse
       }
     })
     return {
-      ...{ errorCode: ErrorCode.NONE, responses, nodeEndpoints: leaders.endpoints },
+      errorCode: ErrorCode.NONE,
+      responses,
+      nodeEndpoints: leaders.endpoints,
       acquisitionLockTimeoutMs: lockTimeoutMs(this.#services, member),
       release: () => result.partitions.forEach(({ fetched }) => fetched?.batches?.release()),
     }
@@ -124,7 +126,9 @@ export class ShareAcknowledgeHandler implements ApiHandler<AcknowledgeRequest, A
       currentLeader: redirect(leaders, one, one.acknowledged),
     }))
     return {
-      ...{ errorCode: ErrorCode.NONE, responses, nodeEndpoints: leaders.endpoints },
+      errorCode: ErrorCode.NONE,
+      responses,
+      nodeEndpoints: leaders.endpoints,
       acquisitionLockTimeoutMs: lockTimeoutMs(this.#services, member),
     }
   }

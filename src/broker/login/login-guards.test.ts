@@ -45,7 +45,8 @@ function world() {
   const users = known as unknown as typeof EMPTY_METADATA.users
   let decoys = 0
   const image = {
-    ...{ ...EMPTY_METADATA, users },
+    ...EMPTY_METADATA,
+    users,
     get decoySeed() {
       decoys++
       return undefined
@@ -54,7 +55,10 @@ function world() {
   const passwords = new PasswordChecks(env, () => image)
   const login = new Login({
     tokenSecrets: new TokenSecrets({ image, brokerConfigs: () => configs }),
-    ...{ env, passwords, listener: 'SASL_SSL', clientHost: 'client' },
+    env,
+    passwords,
+    listener: 'SASL_SSL',
+    clientHost: 'client',
     users: () => image,
     configs: () => configs,
     tokenKeys: new TokenKeys(env, () => configs),

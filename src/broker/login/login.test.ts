@@ -203,9 +203,7 @@ test('after the handshake of version 0, bare tokens do', async (t) => {
   assert.deepEqual([...(await plain(metadataOfNothing))!.subarray(0, 4)], [0, 0, 0, 8])
 
   const scram = await connect()
-  const client = new ScramClient({
-    ...{ mechanism: 'SCRAM-SHA-256', user: 'alice', password: 'wonder=land, é', nonce: 'n' },
-  })
+  const client = new ScramClient({ mechanism: 'SCRAM-SHA-256', user: 'alice', password: 'wonder=land, é', nonce: 'n' })
   await scram(handshake('SCRAM-SHA-256'))
   const first = await scram(Buffer.from(client.begin()))
   const last = await scram(Buffer.from(client.prove(Buffer.from(first!).toString())))

@@ -16,7 +16,8 @@ import { TokenKeys } from './token-keys.ts'
 
 const HOUR_MS = 3_600_000
 const answerOf = (body: Uint8Array | string, status = 200): OutgoingAnswer => ({
-  ...{ status, headers: {} },
+  status,
+  headers: {},
   body: typeof body === 'string' ? new TextEncoder().encode(body) : body,
 })
 
@@ -45,7 +46,11 @@ function world(more: Readonly<Record<string, string>> = {}) {
   const open = (): Login =>
     new Login({
       tokenSecrets: new TokenSecrets({ image, brokerConfigs: () => configs }),
-      ...{ env, users, tokenKeys: keys, listener: 'SASL_SSL', clientHost: 'client' },
+      env,
+      users,
+      tokenKeys: keys,
+      listener: 'SASL_SSL',
+      clientHost: 'client',
       configs: () => configs,
       passwords: new PasswordChecks(env, users),
       quietLog: new QuietLog({ ...env, intervalMs: 0 }),

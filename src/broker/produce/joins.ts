@@ -56,8 +56,12 @@ export class ProduceJoins {
     if (guard === undefined) return
     this.#joins.set(partition, UNANSWERED)
     const joined = this.#port.join({
-      ...{ transactionalId: this.#transactionalId, producerId, producerEpoch },
-      ...{ topic: partition.topic, topicId: partition.topicId, partition: partition.index },
+      transactionalId: this.#transactionalId,
+      producerId,
+      producerEpoch,
+      topic: partition.topic,
+      topicId: partition.topicId,
+      partition: partition.index,
       verifyOnly: this.#version < IMPLICIT_JOIN_SINCE,
     })
     const answered = joined.then((result) => {

@@ -17,7 +17,9 @@ function quotasWith(time: VirtualTime) {
   const log = { ...silent, info: (_: string, fields?: LogFields) => void lines.push(fields) }
   const clientQuotas = new Map<string, ClientQuotaImage>()
   const quotas = new ClientQuotas({
-    ...{ clock: time.clock, timers: time.timers, counts: new ThrottleCounts({ ...time, log }) },
+    clock: time.clock,
+    timers: time.timers,
+    counts: new ThrottleCounts({ ...time, log }),
     image: () => ({ clientQuotas }),
     configs: resolveBrokerConfigs({ staticBroker: new Map() }),
   })

@@ -99,7 +99,10 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     {
       versions: [0, 5],
       request: {
-        ...{ transactionalId: 'x', groupId: 'g', producerId: 1, producerEpoch: 0 },
+        transactionalId: 'x',
+        groupId: 'g',
+        producerId: 1,
+        producerEpoch: 0,
         topics: topics.map(({ name }) => ({ name, partitions: committed })),
       },
       refused: [TRANSACTIONAL_ID],
@@ -211,7 +214,7 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   CreateDelegationToken: [
     {
       ...AS_USER,
-      request: { ...{ ownerPrincipalType: 'User', ownerPrincipalName: 'bob' }, ...{ renewers: [], maxLifetimeMs: -1 } },
+      request: { ownerPrincipalType: 'User', ownerPrincipalName: 'bob', renewers: [], maxLifetimeMs: -1 },
       refused: [ErrorCode.DELEGATION_TOKEN_AUTHORIZATION_FAILED],
     },
   ],
@@ -278,8 +281,15 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
   ShareFetch: [
     {
       request: {
-        ...{ groupId: 'g', memberId: 'm', shareSessionEpoch: 0, topics: [], forgottenTopicsData: [] },
-        ...{ maxWaitMs: 0, minBytes: 1, maxRecords: 1, batchSize: 1 },
+        groupId: 'g',
+        memberId: 'm',
+        shareSessionEpoch: 0,
+        topics: [],
+        forgottenTopicsData: [],
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxRecords: 1,
+        batchSize: 1,
       },
       byTopicId: acknowledging([]),
       refused: [GROUP],
@@ -302,7 +312,9 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
     {
       versions: [0, 3],
       request: {
-        ...{ v3AndBelowTransactionalId: 'x', v3AndBelowProducerId: 1, v3AndBelowProducerEpoch: 0 },
+        v3AndBelowTransactionalId: 'x',
+        v3AndBelowProducerId: 1,
+        v3AndBelowProducerEpoch: 0,
         v3AndBelowTopics: [{ name: 'there', partitions: [0] }],
       },
       refused: [TRANSACTIONAL_ID],
@@ -320,7 +332,10 @@ export const accessCases: { readonly [Name in KnownApi]: readonly AccessCase[] }
       request: {
         markers: [
           {
-            ...{ producerId: 1, producerEpoch: 0, transactionResult: false, coordinatorEpoch: 0 },
+            producerId: 1,
+            producerEpoch: 0,
+            transactionResult: false,
+            coordinatorEpoch: 0,
             topics: [{ name: 'there', partitionIndexes: [0] }],
           },
         ],

@@ -84,7 +84,9 @@ export const allGroups = groupsDouble({
 export async function accessRig(t: TestContext) {
   const authorizer = new Recorder()
   const rig = await rigFor(t, {
-    ...{ authorizer, groups: allGroups, listeners: ['PLAINTEXT', 'SASL_PLAINTEXT'] },
+    authorizer,
+    groups: allGroups,
+    listeners: ['PLAINTEXT', 'SASL_PLAINTEXT'],
     configs: { 'sasl.enabled.mechanisms': 'PLAIN', 'delegation.token.secret.key': 'k' },
   })
   await rig.createTopic('there')

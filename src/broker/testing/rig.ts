@@ -33,11 +33,20 @@ export class LinesLog implements Logger {
 
 const ASSIGNED = { topicPartitions: [{ topicId: ZERO_UUID, topicName: 'there', partitions: [0] }] }
 const CONSUMER_GROUP = {
-  ...{ errorCode: 0, groupState: 'Stable', groupEpoch: 2, assignmentEpoch: 2, assignorName: 'range' },
+  errorCode: 0,
+  groupState: 'Stable',
+  groupEpoch: 2,
+  assignmentEpoch: 2,
+  assignorName: 'range',
   members: [
     {
-      ...{ memberId: 'm', memberEpoch: 2, clientId: '', clientHost: '' },
-      ...{ subscribedTopicNames: ['there'], assignment: ASSIGNED, targetAssignment: ASSIGNED },
+      memberId: 'm',
+      memberEpoch: 2,
+      clientId: '',
+      clientHost: '',
+      subscribedTopicNames: ['there'],
+      assignment: ASSIGNED,
+      targetAssignment: ASSIGNED,
     },
   ],
 }

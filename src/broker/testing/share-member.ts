@@ -26,8 +26,14 @@ export class ShareMember {
   /** `acquired` is text such as `0-4#1 7-7#2`: offsets and delivery counts. `values` are of all batches in the response. */
   async fetch({ acks = [], ...changes }: FetchChanges = {}) {
     const response = await this.client.send(APIS.ShareFetch, 2, {
-      ...{ ...this.#names, shareSessionEpoch: this.#epoch++, topics: this.#topics(acks), forgottenTopicsData: [] },
-      ...{ maxWaitMs: 2000, minBytes: 1, maxRecords: 500, batchSize: 500 },
+      ...this.#names,
+      shareSessionEpoch: this.#epoch++,
+      topics: this.#topics(acks),
+      forgottenTopicsData: [],
+      maxWaitMs: 2000,
+      minBytes: 1,
+      maxRecords: 500,
+      batchSize: 500,
       ...changes,
     })
     const partition = response.responses[0]?.partitions[0]
@@ -59,7 +65,9 @@ export class ShareMember {
 
   #topics(acks: readonly Acknowledged[]) {
     const acknowledgementBatches = acks.map(([firstOffset, lastOffset, ...acknowledgeTypes]) => ({
-      ...{ firstOffset, lastOffset, acknowledgeTypes },
+      firstOffset,
+      lastOffset,
+      acknowledgeTypes,
     }))
     return [{ topicId: this.#topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }]
   }

@@ -82,7 +82,12 @@ export class Pipeline {
     this.#follower = new OutputReader(this.#cluster, this.#partitionsOf(output))
     this.#workers = new PipelineWorkers(
       PROTOCOLS.map((protocol, i) => ({
-        ...{ bootstrap, groupId, input, output, partitions, protocol },
+        bootstrap,
+        groupId,
+        input,
+        output,
+        partitions,
+        protocol,
         name: `${input}-worker-${i + 1}`,
       })),
     )

@@ -39,8 +39,13 @@ test('rules are added, listed by what they cover, kept to, and removed', async (
   )
   const json = await run('acl list --user alice --allow read --json')
   assert.deepEqual(JSON.parse(json.out), {
-    ...{ principal: 'User:alice', host: '*', permission: 'allow', operation: 'read' },
-    ...{ resource: 'topic', name: 'ord', prefix: true },
+    principal: 'User:alice',
+    host: '*',
+    permission: 'allow',
+    operation: 'read',
+    resource: 'topic',
+    name: 'ord',
+    prefix: true,
   })
   assert.match((await run('acl list --topic other')).said, /no ACLs match/)
   assert.equal((await run('acl remove --user alice')).code, 2)

@@ -365,19 +365,18 @@ test('a token is read from its file and sent; without it, one is told where to g
 })
 
 describe('accept-loss', () => {
-  const held = (node: number, gone: boolean | null, logEnd: number | null) => ({ ...{ node, lost: gone }, logEnd })
+  const held = (node: number, gone: boolean | null, logEnd: number | null) => ({ node, lost: gone, logEnd })
 
   beforeEach(() => {
     accepted.length = 0
     lost = {
       newDisks: [],
       partitions: [
+        { topic: 'a', partition: 0, why: null, replicas: [held(1, false, 214), held(2, true, 0), held(3, true, 7)] },
         {
-          ...{ topic: 'a', partition: 0, why: null },
-          replicas: [held(1, false, 214), held(2, true, 0), held(3, true, 7)],
-        },
-        {
-          ...{ topic: 'b', partition: 1, why: 'start node 2: nothing need be lost then' },
+          topic: 'b',
+          partition: 1,
+          why: 'start node 2: nothing need be lost then',
           replicas: [held(1, false, 5), held(2, null, null), held(3, true, 0)],
         },
       ],

@@ -32,7 +32,7 @@ test('quotas are set, listed and removed, for one and for everybody', async (t) 
     '',
   ])
   const { out } = await run(['quota', 'list', '--client-id', '*', '--json'])
-  assert.deepEqual(JSON.parse(out), { ...{ user: 'alice', clientId: null, quotas: { consumer_byte_rate: 1000 } } })
+  assert.deepEqual(JSON.parse(out), { user: 'alice', clientId: null, quotas: { consumer_byte_rate: 1000 } })
 
   assert.match(await saysOf('quota set --user alice'), /^2 .*--produce, --consume/)
   assert.match(await saysOf('quota set --produce 5'), /^2 .*quota entity/)

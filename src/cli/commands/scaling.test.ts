@@ -65,7 +65,10 @@ const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
 async function run(line: string, http = 'node-1:6092'): Promise<SimResult> {
   const [out, said] = [[] as string[], [] as string[]]
   const world: AdminWorld = {
-    ...{ env, callHttp, environment: { [HTTP_ENVIRONMENT]: http }, workingDirectory: '/' },
+    env,
+    callHttp,
+    environment: { [HTTP_ENVIRONMENT]: http },
+    workingDirectory: '/',
     output: { isClosed: false, write: (text) => Promise.resolve(void out.push(text as string)) },
     say: (text) => said.push(text),
     readFile: () => assert.fail('no file is read'),

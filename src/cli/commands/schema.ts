@@ -60,8 +60,11 @@ function list(getWorld: () => SchemaWorld): Command {
         ? latestVersions(registry, query)
         : versionsOf(registry, subject, query))
       const rows = found.map((one) => ({
-        ...{ subject: one.subject, version: one.version, id: one.id },
-        ...{ type: one.schemaType ?? 'AVRO', deleted: one.deleted === true },
+        subject: one.subject,
+        version: one.version,
+        id: one.id,
+        type: one.schemaType ?? 'AVRO',
+        deleted: one.deleted === true,
       }))
       if (given.json === true) return printJson(world, rows)
       if (rows.length === 0) return world.say('no subjects')

@@ -19,10 +19,7 @@ before(async () => {
   await rig.createTopic('plain')
   await run('produce tiered -p 1', { input: ['a\nb\nc\n'] })
   const epoch = asLeaderEpoch(1)
-  const to = {
-    ...{ manifest: 'm', start: asOffset(0), end: { epoch, offset: asOffset(2) } },
-    ...{ segments: 1, bytes: 1_500_000 },
-  }
+  const to = { manifest: 'm', start: asOffset(0), end: { epoch, offset: asOffset(2) }, segments: 1, bytes: 1_500_000 }
   const log = logIdOf(rig.controller.image.topics.get('tiered')!, 1)
   const [changed] = await rig.controller.changeTiers([{ log, epoch, before: null, to }])
   assert.equal(changed?.errorMessage, null)

@@ -51,7 +51,9 @@ async function plan(cluster: Cluster, { topic, factor }: FactorChange): Promise<
   const partitions = topics.flatMap(({ name, partitions: all }) => {
     const targets = new Map(moving.get(name)?.map((one) => [one.partition, one.replicas]))
     return all.map(({ partition, replicas }) => ({
-      ...{ topic: name, partition, bytes: 0 },
+      topic: name,
+      partition,
+      bytes: 0,
       replicas: (targets.get(partition) ?? replicas).map(asNodeId),
     }))
   })

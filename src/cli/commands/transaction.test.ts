@@ -107,8 +107,13 @@ test('a principal without the ACLs is not told that there are no transactions, a
   }
   await secured.pass(3000)
   const allow = (resource: number, name: string, user: string): AccessRule => ({
-    ...{ resourceType: resource, resourceName: name, patternType: PatternType.literal, host: '*' },
-    ...{ principal: `User:${user}`, operation: AclOperation.describe, permission: Permission.allow },
+    resourceType: resource,
+    resourceName: name,
+    patternType: PatternType.literal,
+    host: '*',
+    principal: `User:${user}`,
+    operation: AclOperation.describe,
+    permission: Permission.allow,
   })
   await secured.settle(
     addAccessRules(secured.client(), [

@@ -206,8 +206,13 @@ async function listed(
     if (known.has(producerId) || lasting[0] === undefined) return []
     return [
       {
-        ...{ transactionalId: null, state: 'Unlisted', coordinator: null, producerId },
-        ...{ producerEpoch: lasting[0].producerEpoch, timeoutMs: null, startTimeMs: null },
+        transactionalId: null,
+        state: 'Unlisted',
+        coordinator: null,
+        producerId,
+        producerEpoch: lasting[0].producerEpoch,
+        timeoutMs: null,
+        startTimeMs: null,
         partitions: lasting.map((one) => partitionOf(one, one)),
       },
     ]

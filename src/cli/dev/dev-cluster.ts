@@ -59,7 +59,7 @@ export class DevCluster {
         const { kafka, raft, http, dataDir, logPath } = node.layout
         const status = node.status
         const notReady = status.state === 'up' ? await this.#notReady(http) : status.state
-        return { ...status, ...{ kafka, raft, http, dataDir, log: logPath }, ready: notReady === null, notReady }
+        return { ...status, kafka, raft, http, dataDir, log: logPath, ready: notReady === null, notReady }
       }),
     )
   }

@@ -227,7 +227,9 @@ async function identify(source: Cluster): Promise<string> {
 
 function sourceFailure(error: unknown, where: string, config: CommandConfig | undefined): unknown {
   const failure = explained(error, {
-    ...{ where, isConnected: false, suggest: (words) => `"chronik ${words}"` },
+    where,
+    isConnected: false,
+    suggest: (words) => `"chronik ${words}"`,
     usesTls: config?.connection.tls !== undefined,
     usesSasl: config?.connection.login !== undefined,
     flags: { config: '--from-config', noListener: 'check --from' },

@@ -19,7 +19,11 @@ function summaryOf(progress: LinkProgress, nowMs: number) {
   const running = topics.filter(({ state }) => state !== 'stopped')
   const isCopying = running.some(({ lagSeconds }) => lagSeconds === null)
   return {
-    ...{ topics, copiedBytes, copiedRecords, groups, promotedTopics },
+    topics,
+    copiedBytes,
+    copiedRecords,
+    groups,
+    promotedTopics,
     state: topics.length === 0 ? 'idle' : isCopying ? 'copying' : 'following',
     lagRecords: sumOf(running, ({ lagRecords }) => lagRecords),
     lagSeconds: isCopying ? null : running.reduce((most, { lagSeconds }) => Math.max(most, lagSeconds ?? 0), 0),

@@ -100,7 +100,9 @@ export function promoteAction(world: LinkWorld, given: SwitchGiven, command: Com
     if (chosen.length > 0)
       world.say('waiting until the source is quiet and copied; if interrupted, repeat this command')
     const result = await promote({
-      ...{ ...linkOptionsOf(world, given, scope), quietMs, timeoutMs },
+      ...linkOptionsOf(world, given, scope),
+      quietMs,
+      timeoutMs,
       beforeRelease: async () => {
         notes.push(...(await copyMetadata(world, given, chosenScope, { parts, dryRun: false })))
       },

@@ -97,10 +97,7 @@ async function required(directory: SecureDirectory, node: number, name: string):
 
 async function readNode(directory: SecureDirectory, number: number): Promise<ExistingNode> {
   const place = `${directory.nodePath(number)}/${CONFIG_FILE}`
-  const settings = gather({
-    ...{ flags: {}, sets: [], environment: {} },
-    file: await readConfigFile(place, new NodeDisk()),
-  })
+  const settings = gather({ flags: {}, sets: [], environment: {}, file: await readConfigFile(place, new NodeDisk()) })
   const optional = (key: string): string | undefined => settings.get(key)?.text
   const text = (key: string): string => {
     const found = optional(key)

@@ -14,7 +14,11 @@ import { nodeFiles } from './node-config.ts'
 const at = (port: number, nodeId = 1) => ({ host: `10.0.0.${nodeId}`, port })
 const [generated] = nodeFiles(
   {
-    ...{ nodeId: 1, kafka: at(9092), http: at(6092), directory: '/etc/chronik', dataDir: '/data' },
+    nodeId: 1,
+    kafka: at(9092),
+    http: at(6092),
+    directory: '/etc/chronik',
+    dataDir: '/data',
     peers: [1, 2, 3].map((nodeId) => ({ nodeId, ...at(9192, nodeId) })),
   },
   { secret: '', adminPassword: '', httpToken: '' },

@@ -88,7 +88,11 @@ export function shardOptions(
   const seeds = cluster.lostDirectory === undefined ? [own, ...others] : [...others, own]
   return {
     ...first,
-    ...{ nodeId, machine, config, http: undefined, firstUser: undefined },
+    nodeId,
+    machine,
+    config,
+    http: undefined,
+    firstUser: undefined,
     dataDir: shardDirectory(first.dataDir, index),
     listeners: first.listeners.map((listener) => ({
       ...shifted(listener),
@@ -115,7 +119,10 @@ function checkPorts(options: MachineOptions, count: number): void {
   ])
   checkRanges(count, [
     ...listeners.map(({ name, host, port, advertisedHost = host, advertisedPort = port }) => ({
-      ...{ what: `listener ${name} (--advertised-kafka)`, host: advertisedHost, port: advertisedPort, count },
+      what: `listener ${name} (--advertised-kafka)`,
+      host: advertisedHost,
+      port: advertisedPort,
+      count,
     })),
     { what: "this machine's Raft address", ...raft, count },
     ...(cluster.peers ?? [])

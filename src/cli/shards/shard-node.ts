@@ -62,7 +62,8 @@ export class ShardNode implements ShardContext {
       }
       this.#node = await Chronik.start({
         ...chronikOptions(options),
-        ...{ env: this.#env, shard: this },
+        env: this.#env,
+        shard: this,
         onReadiness: (readiness) => (this.#readiness = readiness),
       })
     } catch (error) {

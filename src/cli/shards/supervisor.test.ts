@@ -41,7 +41,11 @@ function machine(plan: Partial<MachinePlan> = {}) {
     tell(index, { kind: 'status', status: { nodeId, readiness: READY, serving, ...status } })
   }
   return {
-    ...{ simulation, supervisor, exit, tell, report },
+    simulation,
+    supervisor,
+    exit,
+    tell,
+    report,
     serveAll: () => [0, 1, 2].forEach((index) => report(index)),
     running: () => [...running.keys()].toSorted((a, b) => a - b),
     pass: (ms: number) => simulation.run({ untilMs: simulation.nowMs + ms }),

@@ -109,7 +109,11 @@ export async function describeTransactionsAt(
     .map(({ errorCode, transactionalId, producerId, producerEpoch, ...one }) => {
       throwIfError(errorCode, `transactional id ${transactionalId}`)
       return {
-        ...{ transactionalId, state: one.transactionState, coordinator, producerId, producerEpoch },
+        transactionalId,
+        state: one.transactionState,
+        coordinator,
+        producerId,
+        producerEpoch,
         timeoutMs: one.transactionTimeoutMs,
         startTimeMs: one.transactionStartTimeMs,
         partitions: one.topics.flatMap(({ topic, partitions }) =>

@@ -52,7 +52,11 @@ async function openIn(cluster: Cluster, partitions: readonly TopicPartition[]): 
     group
       .toSorted((a, b) => a.firstOffset - b.firstOffset)
       .map(({ topic, partition, producerId, producerEpoch, firstOffset }, rank) => ({
-        ...{ topic, partition, producerId, producerEpoch, firstOffset },
+        topic,
+        partition,
+        producerId,
+        producerEpoch,
+        firstOffset,
         highWatermark: ends[i]!.offset,
         holdsBack: rank === 0,
       })),

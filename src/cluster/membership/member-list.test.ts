@@ -58,8 +58,15 @@ test('membership messages of version 1 are read', () => {
   const requests: MemberRequest[] = [
     { kind: 'list', list },
     {
-      ...{ kind: 'join', list: null, nodeId: null, address: { host: 'n5', port: 9192 }, isEmpty: true },
-      ...{ machine: 'm', levels: { min: 1, max: 12 }, listenerNames: ['LAN'], lostDirectories: ['d5'] },
+      kind: 'join',
+      list: null,
+      nodeId: null,
+      address: { host: 'n5', port: 9192 },
+      isEmpty: true,
+      machine: 'm',
+      levels: { min: 1, max: 12 },
+      listenerNames: ['LAN'],
+      lostDirectories: ['d5'],
     },
   ]
   const responses: MemberResponse[] = [

@@ -27,7 +27,10 @@ function applied(input: BalanceInput, { moves }: BalancePlan): BalanceInput {
 }
 
 const node = (id: number, more: Partial<BalanceNode> = {}): BalanceNode => ({
-  ...{ nodeId: asNodeId(id), rack: null, machine: null, spareBytes: Infinity },
+  nodeId: asNodeId(id),
+  rack: null,
+  machine: null,
+  spareBytes: Infinity,
   ...more,
 })
 const nodesUpTo = (count: number): BalanceNode[] => Array.from({ length: count }, (_, i) => node(i + 1))
@@ -35,7 +38,9 @@ const nodesUpTo = (count: number): BalanceNode[] => Array.from({ length: count }
 /** Three replicas each, in turn over the first `over` nodes. */
 const striped = (topic: string, count: number, over: number, bytes = 0): BalancePartition[] =>
   Array.from({ length: count }, (_, partition) => ({
-    ...{ topic, partition, bytes },
+    topic,
+    partition,
+    bytes,
     replicas: [0, 1, 2].map((i) => asNodeId(((partition + i) % over) + 1)),
   }))
 
@@ -99,7 +104,9 @@ test('large replicas are swapped for small ones, unless the difference is small'
   const sized = (sizes: readonly number[]): BalanceInput => ({
     nodes: nodesUpTo(2),
     partitions: sizes.map((size, partition) => ({
-      ...{ topic: 't', partition, bytes: size * GB },
+      topic: 't',
+      partition,
+      bytes: size * GB,
       replicas: [asNodeId(partition < sizes.length / 2 ? 1 : 2)],
     })),
   })

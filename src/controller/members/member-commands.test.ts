@@ -38,8 +38,15 @@ class Cluster {
 
   join(directoryId: string, fields: Partial<JoinMember> = {}): string {
     return this.change({
-      ...{ kind: 'join', nodeId: null, directoryId, raft: `${directoryId}:9192`, machine: null },
-      ...{ levels: KNOWN_LEVELS, listenerNames: [], usedIds: [], ...fields },
+      kind: 'join',
+      nodeId: null,
+      directoryId,
+      raft: `${directoryId}:9192`,
+      machine: null,
+      levels: KNOWN_LEVELS,
+      listenerNames: [],
+      usedIds: [],
+      ...fields,
     })
   }
 }

@@ -185,7 +185,9 @@ const nodesOf = (text: string): PlacementNode[] =>
   text
     .split(' ')
     .map((node, i) => ({
-      ...{ nodeId: asNodeId(i + 1), rack: node[0]!, up: !node.endsWith('-') },
+      nodeId: asNodeId(i + 1),
+      rack: node[0]!,
+      up: !node.endsWith('-'),
       machine: /\d/.exec(node)?.[0] ?? null,
     }))
 

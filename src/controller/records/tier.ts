@@ -62,7 +62,7 @@ export function inTierRecord(log: LogId, manifest: string | null, state: TierSta
   if (state === null) return { topicId, partition, manifest, tier: null }
   const { epoch, start, end, segments, bytes, endedAt = -1 } = state
   const position = { endEpoch: end.epoch, endOffset: end.offset }
-  return { ...{ topicId, partition, manifest }, tier: { epoch, start, ...position, segments, bytes, endedAt } }
+  return { topicId, partition, manifest, tier: { epoch, start, ...position, segments, bytes, endedAt } }
 }
 
 /** Ids of topics may have a '-' of their own. */

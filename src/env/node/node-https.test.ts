@@ -27,7 +27,9 @@ async function serve(tls: Partial<ListenTls> = {}): Promise<void> {
     status: 200,
     contentType: 'application/json',
     body: JSON.stringify({
-      ...{ encrypted, crowded, bytes: body.length },
+      encrypted,
+      crowded,
+      bytes: body.length,
       shown: certificate && Buffer.from(certificate).toString('hex'),
     }),
   })

@@ -43,8 +43,12 @@ export class NodeOutgoingHttp implements OutgoingHttp {
     return exchange({
       ...route,
       headers: { ...headers, ...route.headers, host: to.host, ...length },
-      ...{ method, body, timeoutMs: request.timeoutMs, timesPauses: request.timesPauses },
-      ...{ bytesMax: request.bytesMax, rangeOfWhole: request.rangeOfWhole },
+      method,
+      body,
+      timeoutMs: request.timeoutMs,
+      timesPauses: request.timesPauses,
+      bytesMax: request.bytesMax,
+      rangeOfWhole: request.rangeOfWhole,
       names: this.#names,
     })
   }
@@ -57,7 +61,10 @@ export class NodeOutgoingHttp implements OutgoingHttp {
         : undefined
     const direct = {
       tls: isTls ? { ...(authorities && { authorities }) } : undefined,
-      ...{ host: hostOf(to), port: portOf(to), path: `${to.pathname}${to.search}`, headers: {} },
+      host: hostOf(to),
+      port: portOf(to),
+      path: `${to.pathname}${to.search}`,
+      headers: {},
     }
     const proxy = usesProxy === true ? proxyFor(to, this.#environment) : undefined
     if (proxy === undefined) return { ...direct, agent: agentOf(isTls ? 'https' : 'http') }
@@ -71,7 +78,9 @@ export class NodeOutgoingHttp implements OutgoingHttp {
     // A proxy forwards plain HTTP itself, given the whole URL.
     return {
       tls: proxy.isTls ? { serverName: serverNameOf(proxy) } : undefined,
-      ...{ host: proxy.host, port: proxy.port, headers: proxy.headers },
+      host: proxy.host,
+      port: proxy.port,
+      headers: proxy.headers,
       path: `${to.origin}${direct.path}`,
       agent: agentOf(proxy.isTls ? 'https' : 'http'),
     }

@@ -38,7 +38,9 @@ export function proxyFor(to: URL, environment: Environment): HttpProxy | undefin
   const { unescape } = process.getBuiltinModule('node:querystring')
   const login = Buffer.from(`${unescape(url.username)}:${unescape(url.password)}`)
   return {
-    ...{ isTls: url.protocol === 'https:', host: hostOf(url), port: portOf(url) },
+    isTls: url.protocol === 'https:',
+    host: hostOf(url),
+    port: portOf(url),
     headers: url.username === '' ? {} : { 'proxy-authorization': `Basic ${login.toString('base64')}` },
   }
 }

@@ -41,7 +41,11 @@ function openTunnel(proxy: HttpProxy, to: NetAddress, names: HostNames): Promise
     const request = process
       .getBuiltinModule(isTls ? 'node:https' : 'node:http')
       .request({
-        ...{ host, port, method: 'CONNECT', path: target, agent: false },
+        host,
+        port,
+        method: 'CONNECT',
+        path: target,
+        agent: false,
         headers: { ...headers, host: target },
         lookup: names.lookupWithin(TUNNEL_MS_MAX / 2),
         ...(isTls ? { servername: serverNameOf(proxy) } : {}),

@@ -49,8 +49,12 @@ test('a request uses the proxy only if it asks for it, and TLS stays end to end'
     const http = new NodeOutgoingHttp(undefined, environment)
     return async (more: Partial<OutgoingRequest> = {}): Promise<string> => {
       const { body } = await http.send({
-        ...{ url: `https://${target}/`, authorities: authority.certificate, usesProxy: true },
-        ...{ timeoutMs: 20_000, bytesMax: 1000, ...more },
+        url: `https://${target}/`,
+        authorities: authority.certificate,
+        usesProxy: true,
+        timeoutMs: 20_000,
+        bytesMax: 1000,
+        ...more,
       })
       return Buffer.from(body).toString()
     }

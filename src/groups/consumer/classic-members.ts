@@ -116,7 +116,10 @@ export class ClassicMembers implements ClassicProtocol {
     const knownEpoch = group.current(memberId).memberEpoch
     reconcileMember(group, batch, { memberId, knownEpoch, owned, isResubscribed })
     const joined = {
-      ...{ errorCode: ErrorCode.NONE, memberId, leader: '', members: [] },
+      errorCode: ErrorCode.NONE,
+      memberId,
+      leader: '',
+      members: [],
       protocolType: CONSUMER_PROTOCOL_TYPE,
     }
     if (oldId !== undefined && canDowngrade(group)) {
@@ -210,7 +213,9 @@ function classicMember(
   // The request's memory is not ours to keep.
   const supportedProtocols = protocols.map(({ name, metadata }) => ({ name, metadata: new Uint8Array(metadata) }))
   return {
-    ...{ ...NEW_MEMBER, clientId, clientHost },
+    ...NEW_MEMBER,
+    clientId,
+    clientHost,
     instanceId: groupInstanceId,
     rackId: rackId || null,
     subscribedTopicNames: sortedTopicNames(topics),

@@ -38,7 +38,10 @@ export function downgrade(group: ConsumerGroup, batch: GroupBatch): ClassicGroup
       const subscription = supportedProtocols.find(({ name }) => name === protocol)!.metadata
       const owned = groupedByTopic(ownedPartitionsOf(group.current(memberId)))
       return {
-        ...{ memberId, subscription, clientId: member.clientId, clientHost: member.clientHost },
+        memberId,
+        subscription,
+        clientId: member.clientId,
+        clientHost: member.clientHost,
         groupInstanceId: member.instanceId,
         rebalanceTimeout: member.rebalanceTimeoutMs,
         sessionTimeout: sessionTimeoutMs,

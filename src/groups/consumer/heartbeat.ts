@@ -214,7 +214,10 @@ function advance(
   const isFull = request.rebalanceTimeoutMs !== -1 && owned !== null
   const assignment = isChanged || isUnconfirmed || isFull || knownEpoch !== before.memberEpoch
   return {
-    ...{ errorCode: ErrorCode.NONE, memberId, memberEpoch, heartbeatIntervalMs },
+    errorCode: ErrorCode.NONE,
+    memberId,
+    memberEpoch,
+    heartbeatIntervalMs,
     assignment: assignment ? { topicPartitions: assignedPartitions } : null,
   }
 }

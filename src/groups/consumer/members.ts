@@ -63,7 +63,9 @@ export function reconcileMember(
   if (before.state === STABLE && before.memberEpoch === targetEpoch && !isResubscribed) return false
   const member = group.members.get(memberId)!
   const next = reconcile(before, {
-    ...{ target: group.target(memberId), targetEpoch, owned },
+    target: group.target(memberId),
+    targetEpoch,
+    owned,
     isSubscribed: subscriptionTest(group, member),
     isOwnedByOther: (topicId, index) => (group.ownerOf(topicId, index) ?? memberId) !== memberId,
   })

@@ -103,7 +103,10 @@ function addMembers(group: ConsumerGroup, batch: GroupBatch, members: readonly C
   for (const { member, subscription } of members) {
     const { memberId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs } = member
     batch.put(group.table, CONSUMER_RECORDS.member, memberId, {
-      ...{ ...NEW_MEMBER, clientId, clientHost, rebalanceTimeoutMs },
+      ...NEW_MEMBER,
+      clientId,
+      clientHost,
+      rebalanceTimeoutMs,
       instanceId: member.groupInstanceId,
       rackId: subscription.rackId || null,
       subscribedTopicNames: sortedTopicNames(subscription.topics),

@@ -23,7 +23,9 @@ export function describeShareGroup(host: GroupHost, groupId: string): Promise<De
       return { ...member, memberId, memberEpoch: current?.memberEpoch ?? 0, assignment: { topicPartitions } }
     })
     return {
-      ...{ errorCode: ErrorCode.NONE, groupId, members },
+      errorCode: ErrorCode.NONE,
+      groupId,
+      members,
       groupState: group.state,
       groupEpoch: group.epoch,
       assignmentEpoch: group.assignmentEpoch,

@@ -6,7 +6,8 @@ import { type Assignment, isSubset, partitionCountOf } from '../heartbeat/assign
 import { assignShares } from './simple-assignor.ts'
 
 const topic = (topicName: string, length: number) => ({
-  ...{ topicName, topicId: `id-${topicName}` },
+  topicName,
+  topicId: `id-${topicName}`,
   partitions: Array.from({ length }, (_, i) => i),
 })
 
@@ -46,7 +47,8 @@ test('a new member takes partitions from the others, and nothing else moves', ()
 
 test('members get only topics that they subscribe to', () => {
   const subscribed = [['a'], ['a', 'b'], ['missing']].map((subscribedTopicNames, i) => ({
-    ...{ memberId: `m${i}`, subscribedTopicNames },
+    memberId: `m${i}`,
+    subscribedTopicNames,
     previous: [{ topicId: 'id-b', partitions: [0] }],
   }))
   assert.deepEqual(

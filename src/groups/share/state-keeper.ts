@@ -101,7 +101,8 @@ export class StateKeeper {
     const retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX)
     if (retryMs === RETRY_MS_MAX && this.#retryMs < retryMs) {
       host.env.log.warn('the state of a share group cannot be initialized or deleted; retrying', {
-        ...{ event: 'group', group: groupId },
+        event: 'group',
+        group: groupId,
         reason: error.errorMessage ?? errorName(error.errorCode),
       })
     }

@@ -82,7 +82,11 @@ export class PartitionCopy implements Followed, Sendable {
     const { end, epochsToStore: epochs, anchor } = this.queue
     const isKnown = this.confirmedMs > -Infinity
     return {
-      ...{ index: this.partition, end, stopped, epochs, anchor },
+      index: this.partition,
+      end,
+      stopped,
+      epochs,
+      anchor,
       sourceEnd: isKnown ? Math.max(end, this.cursor.highWatermark) : this.#before.sourceEnd,
       missed: Math.min(this.#before.missed + this.cursor.missed, Number.MAX_SAFE_INTEGER),
       copiedEnd: -1,

@@ -77,7 +77,11 @@ export class RecordCopier {
     this.#events = events
     this.#quietLog = new QuietLog({ clock: source.env.clock, log, intervalMs: LOG_INTERVAL_MS })
     this.#follower = new ClusterFollower<PartitionCopy>({
-      ...{ job: 'link', cluster: source, log, fetchTimeoutMs: Infinity, failed },
+      job: 'link',
+      cluster: source,
+      log,
+      fetchTimeoutMs: Infinity,
+      failed,
       limits: {
         fetchWaitMs: FETCH_WAIT_MS,
         get fetchBytesMin(): number {

@@ -52,7 +52,9 @@ export class LinkStateWriter {
         }),
       )
       const refusals = await this.#send(topics, (topic, i) => ({
-        ...{ ...topic.nextChange(LinkAction.report), leaseMs, lagMs: topic.lagMs },
+        ...topic.nextChange(LinkAction.report),
+        leaseMs,
+        lagMs: topic.lagMs,
         partitions: reports[i]!.filter(({ isChanged }) => isChanged).map(({ state }) => state),
       }))
       for (const topic of topics) {

@@ -59,7 +59,9 @@ export class TopicCopy {
     const { link, lagMs, partitions } = this
     const reportedAtMs = this.clock.nowMs()
     return {
-      ...{ ...link, reportedAtMs, partitionCount: partitions.length },
+      ...link,
+      reportedAtMs,
+      partitionCount: partitions.length,
       caughtUpAtMs: lagMs < 0 ? link.caughtUpAtMs : reportedAtMs - lagMs,
       partitions: new Map(partitions.map(({ state }) => [state.index, state])),
     }

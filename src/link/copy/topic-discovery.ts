@@ -215,8 +215,12 @@ export class TopicDiscovery {
   async #create(planned: Planned, sourceClusterId: string): Promise<void> {
     assert(this.#options.isDraining !== true, 'a promotion creates a topic')
     const changes = planned.map(([info, plan]) => ({
-      ...{ action: LinkAction.create, name: info.name, sourceClusterId, sourceTopicId: info.topicId },
-      ...{ ...layoutOf(info, plan), replicationFactor: plan.replicationFactor },
+      action: LinkAction.create,
+      name: info.name,
+      sourceClusterId,
+      sourceTopicId: info.topicId,
+      ...layoutOf(info, plan),
+      replicationFactor: plan.replicationFactor,
     }))
     for (const [name, error] of await alterLinks(this.#options.destination, changes)) {
       this.#report(name, error.code === ErrorCode.TOPIC_ALREADY_EXISTS ? EXISTS : error.message)

@@ -83,7 +83,10 @@ export class WriteQueue {
     // Small runs of a partition that can't be written would each keep a whole response in memory.
     const isPinning = this.#queue.length > 2 && bytes.length < bytes.buffer.byteLength / 4
     this.#queue.push({
-      ...{ piece: { to, object: 'the source' }, at: 0, records, anchor },
+      piece: { to, object: 'the source' },
+      at: 0,
+      records,
+      anchor,
       bytes: isPinning ? new Uint8Array(bytes) : bytes,
       epoch: this.#epochs.at(-1)!,
     })

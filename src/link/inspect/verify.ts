@@ -54,7 +54,9 @@ export async function verifyLink(
   )
   const subjects = comparable.flatMap((topic) =>
     originals.get(topic)!.partitions.map(({ partition }) => ({
-      ...{ topic, partition, link: copies.get(topic)! },
+      topic,
+      partition,
+      link: copies.get(topic)!,
       isCompacted: configs.some((side) => {
         const entries = side.get(topic)
         return Array.isArray(entries) && isCompacted(entries)

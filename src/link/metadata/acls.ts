@@ -26,8 +26,13 @@ import { Ledger } from './ledger.ts'
 import { type LinkScope, needing, PENDING, type SyncOptions, type SyncResult } from './scope.ts'
 
 const EVERY_ACL = {
-  ...{ resourceType: ANYTHING, resourceName: null, patternType: ANYTHING },
-  ...{ principal: null, host: null, operation: ANYTHING, permission: ANYTHING },
+  resourceType: ANYTHING,
+  resourceName: null,
+  patternType: ANYTHING,
+  principal: null,
+  host: null,
+  operation: ANYTHING,
+  permission: ANYTHING,
 }
 
 /** Stored in the ledger. */

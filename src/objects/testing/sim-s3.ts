@@ -82,9 +82,17 @@ export class SimS3 {
   storeOf(env: Env, options: Partial<S3Options> = {}, keysFrom: (keys: S3Keys) => KeySource = fixedKeys): ObjectStore {
     const client = new S3Client(
       {
-        ...{ endpoint: `https://${this.#name}`, region: 'here', bucket: 'bucket', prefix: '' },
-        ...{ isInPath: true, checksum: 'crc32c', headers: {}, authorities: undefined },
-        ...{ partBytes: PART_BYTES, pageObjects: 1000, ...options },
+        endpoint: `https://${this.#name}`,
+        region: 'here',
+        bucket: 'bucket',
+        prefix: '',
+        isInPath: true,
+        checksum: 'crc32c',
+        headers: {},
+        authorities: undefined,
+        partBytes: PART_BYTES,
+        pageObjects: 1000,
+        ...options,
       },
       keysFrom(KEYS),
       env,

@@ -252,8 +252,11 @@ export class TestS3 {
     const signed = names.split(';').filter((name) => !own.includes(name))
     const expected = signedHeaders(
       {
-        ...{ method, payload, host: headers['host'] ?? '' },
-        ...{ path: url.pathname, query: url.search.slice(1) },
+        method,
+        payload,
+        host: headers['host'] ?? '',
+        path: url.pathname,
+        query: url.search.slice(1),
         headers: Object.fromEntries(signed.map((name) => [name, headers[name] ?? ''])),
       },
       { keys, region, nowMs: signedMs },

@@ -33,8 +33,12 @@ export function sendBatch(partition: Partition, batch: Uint8Array, join?: Produc
 /** A version 1 commit of producer 1, decided at `offset` of the coordinator's log. */
 export function endAt(partition: Partition, offset: number, other: Partial<TransactionMarker> = {}) {
   return partition.transactions.writeMarker({
-    ...{ producerId: 1, producerEpoch: 0, committed: true, transactionVersion: 1 },
-    ...{ position: { coordinatorEpoch: 1, offset }, leaderEpoch: partition.role.epoch },
+    producerId: 1,
+    producerEpoch: 0,
+    committed: true,
+    transactionVersion: 1,
+    position: { coordinatorEpoch: 1, offset },
+    leaderEpoch: partition.role.epoch,
     ...other,
   })
 }
@@ -42,8 +46,11 @@ export function endAt(partition: Partition, offset: number, other: Partial<Trans
 export async function fetchCommitted(partition: Partition, from: number, maxBytes = 1e6) {
   const bounds = { maxBytes, minOneBatch: true }
   const answer = await partition.fetch({
-    ...{ fetchOffset: asOffset(from), currentLeaderEpoch: -1, lastFetchedEpoch: -1 },
-    ...{ ...bounds, readCommitted: true },
+    fetchOffset: asOffset(from),
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+    ...bounds,
+    readCommitted: true,
   })
   return (await answer.readElsewhere?.(bounds)) ?? answer
 }

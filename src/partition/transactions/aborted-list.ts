@@ -59,8 +59,13 @@ export class AbortedList {
     let file = this.#files.at(-1)
     if (file === undefined || file.length === FILE_BYTES_MAX) {
       file = {
-        ...{ base: lastOffset, lastMarker: lastOffset, firstOffsetMin: firstOffset },
-        ...{ lastStableOffset, length: 0, crc: 0, buffer: new Uint8Array(0) },
+        base: lastOffset,
+        lastMarker: lastOffset,
+        firstOffsetMin: firstOffset,
+        lastStableOffset,
+        length: 0,
+        crc: 0,
+        buffer: new Uint8Array(0),
       }
       this.#files.push(file)
     }

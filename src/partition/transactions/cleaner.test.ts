@@ -35,8 +35,12 @@ test('aborted records go at once, and a marker one horizon after the last batch 
   const left = async (afterMs: number, other: Partial<CompactionOptions> = {}) => {
     await machine.do(
       compactOnce(log, {
-        ...{ upTo: log.end.offset, now: COMPACTION_NOW + afterMs, segmentBytes: 600 },
-        ...{ deleteRetentionMs: 100, deleteHorizons: true, ...other },
+        upTo: log.end.offset,
+        now: COMPACTION_NOW + afterMs,
+        segmentBytes: 600,
+        deleteRetentionMs: 100,
+        deleteHorizons: true,
+        ...other,
         transactions: { abortedIn: () => ABORTED, isRemembered: (_, at) => remembered.includes(at) },
       }),
     )

@@ -224,7 +224,9 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
       return refusal(rejectionErrorCode(result.reason), message)
     }
     this.#options.logger.warn('an orphaned transaction was aborted: its producer began another', {
-      ...{ producerId, producerEpoch, firstOffset },
+      producerId,
+      producerEpoch,
+      firstOffset,
     })
     return undefined
   }

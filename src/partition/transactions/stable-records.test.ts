@@ -257,7 +257,9 @@ test('the fixtures of a snapshot with transactions and of the aborted index open
     entries: [...state.entries()],
     ledger: {
       open: [{ producerId: 3, producerEpoch: 0, firstOffset: 5, lastOffset: 5, startedMs: NOW_MS }],
-      ...{ ending: [], lastMarkerOffset: 4, recordsEnd: 7 },
+      ending: [],
+      lastMarkerOffset: 4,
+      recordsEnd: 7,
     },
   })
   const checkpoint = fixtureFile('txnindex-checkpoint-v1', log.txnIndex.checkpoint!)

@@ -176,8 +176,18 @@ function newVersion(
   const { id, version, deleted } = placed
   const fingerprint = guid === hash ? undefined : hash
   return {
-    ...{ subject, version, id, guid, fingerprint, schemaType, references },
-    ...{ metadata, ruleSet, schema, ts: nowMs, deleted },
+    subject,
+    version,
+    id,
+    guid,
+    fingerprint,
+    schemaType,
+    references,
+    metadata,
+    ruleSet,
+    schema,
+    ts: nowMs,
+    deleted,
   }
 }
 

@@ -38,7 +38,9 @@ function contentJson({ guid, schemaType, references, metadata, ruleSet, schema }
     guid,
     schemaType: schemaType === 'AVRO' ? undefined : schemaType,
     references: references.length === 0 ? undefined : references,
-    ...{ metadata, ruleSet, schema },
+    metadata,
+    ruleSet,
+    schema,
   }
 }
 
@@ -75,10 +77,7 @@ function queryArguments({ schemaArguments }: RestRequest): RestRequest['schemaAr
   return { ...schemaArguments, input: { ...input, version: undefined } }
 }
 
-const idUsage = (request: RestRequest) => ({
-  ...{ ...request.schemaId, ...request.slice },
-  deleted: request.flag('deleted'),
-})
+const idUsage = (request: RestRequest) => ({ ...request.schemaId, ...request.slice, deleted: request.flag('deleted') })
 
 async function check(request: RestRequest, run: RunRegistryCommand, version?: number) {
   const messages = await run({ kind: 'check', ...queryArguments(request), version })

@@ -70,10 +70,7 @@ function stored(value: SubjectVersion): Fields {
   const { subject, version, id, guid, fingerprint, metadata, ruleSet, schema, deleted, ts } = value
   const schemaType = value.schemaType === 'AVRO' ? undefined : value.schemaType
   const references = value.references.length === 0 ? undefined : value.references
-  return {
-    ...{ subject, version, id, guid, fingerprint, schemaType, references },
-    ...{ metadata, ruleSet, schema, ts, deleted },
-  }
+  return { subject, version, id, guid, fingerprint, schemaType, references, metadata, ruleSet, schema, ts, deleted }
 }
 
 const jsonBytes = (value: unknown): Uint8Array => Buffer.from(JSON.stringify(value))

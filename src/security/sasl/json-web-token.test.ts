@@ -26,7 +26,8 @@ const ofRsa = (changes: object = {}): string =>
 
 test('the token of RFC 7515, A.3', async () => {
   const keys = keySet({
-    ...{ kty: 'EC', crv: 'P-256' },
+    kty: 'EC',
+    crv: 'P-256',
     x: 'f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU',
     y: 'x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0',
   })
@@ -129,7 +130,7 @@ test('what a token says may be any JSON', async () => {
 
 test('the message of RFC 7628 with its token', () => {
   const read = (text: string) => readBearerToken(new TextEncoder().encode(text))
-  assert.deepEqual(read('n,,\u0001auth=Bearer a.b-c_d\u0001\u0001'), { ...{ authorizationId: '', token: 'a.b-c_d' } })
+  assert.deepEqual(read('n,,\u0001auth=Bearer a.b-c_d\u0001\u0001'), { authorizationId: '', token: 'a.b-c_d' })
   const whole = 'n,a=me,\u0001host=x\u0001port=1\u0001auth=bearer t\u0001key=value\u0001\u0001'
   assert.deepEqual(read(whole), { authorizationId: 'me', token: 't' })
   for (const text of [

@@ -49,7 +49,9 @@ export function readClientFirst(text: string): ClientFirst | undefined {
   if (match === null) return undefined
   const [, gs2Header = '', authorizationId = '', bare = '', user = '', nonce = '', more = ''] = match
   return {
-    ...{ gs2Header, bare, nonce },
+    gs2Header,
+    bare,
+    nonce,
     authorizationId: unescaped(authorizationId),
     user: unescaped(user),
     isToken: /,tokenauth=true(,|$)/i.test(more),

@@ -48,7 +48,8 @@ test('both sides say what RFC 7677 has', () => {
     kind: 'proven',
     text: 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=',
     user: 'user',
-    ...{ isToken: false, credential },
+    isToken: false,
+    credential,
   })
   client.check(proven.text)
   assert.equal(server.step(last).kind, 'refused')

@@ -51,8 +51,13 @@ export class Admission {
     if (this.#controller === undefined) return retry('the node is waiting for a controller')
     const { nodeId, address, machine, levels, listenerNames } = request
     const result = await this.#controller.changeMember({
-      ...{ kind: 'join', nodeId, directoryId, raft: hostPort(address), machine },
-      ...{ levels, listenerNames },
+      kind: 'join',
+      nodeId,
+      directoryId,
+      raft: hostPort(address),
+      machine,
+      levels,
+      listenerNames,
       usedIds: [...(list?.members.map((member) => member.nodeId) ?? []), ...(list?.removed ?? [])],
     })
     if (result.nodeId !== null) return this.#admitted(result.nodeId)

@@ -32,7 +32,11 @@ const BY_NAME = { versionMax: 12 }
 /** Everything is linked, with each topic's own configs. */
 export function linkOptions(env: Env, source: Cluster, destination: Cluster): PromoteOptions {
   return {
-    ...{ source, destination, log: env.log, quietMs: 500, timeoutMs: 1_000 },
+    source,
+    destination,
+    log: env.log,
+    quietMs: 500,
+    timeoutMs: 1_000,
     includesTopic: () => true,
     includesGroup: () => true,
     async planTopics(topics) {

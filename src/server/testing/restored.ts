@@ -63,10 +63,7 @@ export async function restoreOf(
   const backup = await OpenBackup.open(copy, { backup: 'test', atMs: options.atMs })
   if (backup === undefined) throw new Error('there is no backup')
   const client = cluster.client(env)
-  return new RestoreRun({
-    ...{ env, cluster: client, store, backup, sealer: undefined, topics: undefined },
-    ...options,
-  })
+  return new RestoreRun({ env, cluster: client, store, backup, sealer: undefined, topics: undefined, ...options })
 }
 
 export interface ReadLog {

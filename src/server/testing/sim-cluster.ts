@@ -18,7 +18,9 @@ const RAFT_PORT = 9192
 export const LOGIN_PORT = 9093
 
 const LOGIN_LISTENER: Omit<ListenerOptions, 'host'> = {
-  ...{ name: 'SASL_PLAINTEXT', securityProtocol: 'SASL_PLAINTEXT', port: LOGIN_PORT },
+  name: 'SASL_PLAINTEXT',
+  securityProtocol: 'SASL_PLAINTEXT',
+  port: LOGIN_PORT,
 }
 
 export const SIM_SECRET = 'known to all nodes of this test'
@@ -149,7 +151,8 @@ export class SimCluster {
       ...(lostDirectory === undefined ? {} : { lostDirectory }),
     }
     const { nodeId, cluster, ...own } = {
-      ...{ nodeId: seeds === undefined ? id : undefined, cluster: usual },
+      nodeId: seeds === undefined ? id : undefined,
+      cluster: usual,
       ...this.options.get(id),
     }
     return Chronik.start({

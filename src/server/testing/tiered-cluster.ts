@@ -13,7 +13,7 @@ import { TIER_PACE } from '../../tiering/tier-pace.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 /** The lease is renewed every 500 ms. */
-const PACE = { ...TIER_PACE, ...{ lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 } }
+const PACE = { ...TIER_PACE, lookMs: 200, restMs: 500, outageMs: 1000, deletionMs: 2000, cleanMs: 1000 }
 /** In this time everything is uploaded, released and deleted that is going to be. */
 export const SETTLED_MS = 6000
 const VALUE = Buffer.alloc(3000, 'x')
@@ -57,8 +57,11 @@ export class TieredCluster {
     await this.boot()
     await this.sim.create('t', {
       configs: {
-        ...{ 'remote.storage.enable': 'true', 'segment.bytes': '4096' },
-        ...{ 'retention.ms': '-1', 'local.retention.ms': '100', ...configs },
+        'remote.storage.enable': 'true',
+        'segment.bytes': '4096',
+        'retention.ms': '-1',
+        'local.retention.ms': '100',
+        ...configs,
       },
     })
     await this.write(records)

@@ -24,7 +24,9 @@ export async function initialized(
   options: Partial<TransactionalProducerOptions> = {},
 ): Promise<TransactionalProducer> {
   const producer = new TransactionalProducer(client, {
-    ...{ transactionalId, transactionTimeoutMs: 900_000, producer: { lingerMs: 0 } },
+    transactionalId,
+    transactionTimeoutMs: 900_000,
+    producer: { lingerMs: 0 },
     ...options,
   })
   await producer.init()

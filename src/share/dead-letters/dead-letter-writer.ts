@@ -95,7 +95,10 @@ export class DeadLetterWriter {
     return topics.inTurn(async () => {
       if (this.#closed) return null
       const letters = await buildDeadLetters({
-        ...{ id, source, ranges, nowMs: env.clock.nowMs() },
+        id,
+        source,
+        ranges,
+        nowMs: env.clock.nowMs(),
         copiesRecords: configs()['errors.deadletterqueue.copy.record.enable'],
         batchBytesMax: Math.min(topic.batchBytesMax, BATCH_BYTES_MAX) / (this.#wasTooLarge ? 2 : 1),
       })

@@ -21,7 +21,11 @@ export interface DeliveryRange extends OffsetSpan {
 }
 
 export const UNDELIVERED: RecordDelivery = {
-  ...{ state: DeliveryState.AVAILABLE, count: 0, memberId: '', dueMs: 0, isRejected: false },
+  state: DeliveryState.AVAILABLE,
+  count: 0,
+  memberId: '',
+  dueMs: 0,
+  isRejected: false,
 }
 
 /** Above every offset of a log. */

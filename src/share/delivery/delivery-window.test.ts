@@ -10,8 +10,13 @@ import { type DeliveryRules, DeliveryWindow } from './delivery-window.ts'
 
 const { ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType
 const RULES: DeliveryRules = {
-  ...{ lockMs: 1000, deliveryLimit: 5, locksMax: 100, mayRenew: true, hasDeadLetterTopic: false },
-  ...{ backoffMs: 0, backoffMaxMs: 60_000 },
+  lockMs: 1000,
+  deliveryLimit: 5,
+  locksMax: 100,
+  mayRenew: true,
+  hasDeadLetterTopic: false,
+  backoffMs: 0,
+  backoffMaxMs: 60_000,
 }
 const EMPTY: DeliveryProgress = { startOffset: 0, stateBatches: [], totals: NO_DELIVERY_TOTALS }
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: 1_000_000 + ms })

@@ -303,7 +303,11 @@ export class SharePartition {
       onWritten: (errorCode) => this.#onWritten(errorCode),
     })
     const deadLetters = new DeadLetterWriter({
-      ...{ env, id, source, window, topics },
+      env,
+      id,
+      source,
+      window,
+      topics,
       configs: () => this.#configs,
       flush: () => writer.flush(),
       onArchived: () => this.#afterChange(),

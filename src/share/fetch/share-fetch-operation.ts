@@ -86,7 +86,11 @@ export class ShareFetchOperation implements ShareWaiter {
     this.#options = options
     this.#isDue = options.limits.maxWaitMs <= 0 || options.session.partitions.size === 0
     this.#targets = Array.from(options.session.partitions, ([key, of]) => ({
-      ...{ key, of, attachment: undefined, errorCode: ErrorCode.NONE, isConfirmed: false },
+      key,
+      of,
+      attachment: undefined,
+      errorCode: ErrorCode.NONE,
+      isConfirmed: false,
     }))
   }
 

@@ -76,8 +76,10 @@ export class ShareRequests {
     if (request.shareSessionEpoch === ShareSessionEpoch.CLOSE) await this.sessions.close(session)
     else if (request.maxRecords > 0) {
       const limits = {
-        ...{ maxWaitMs: request.maxWaitMs, minBytes: request.minBytes },
-        ...{ maxRecords: request.maxRecords, batchSize: request.batchSize },
+        maxWaitMs: request.maxWaitMs,
+        minBytes: request.minBytes,
+        maxRecords: request.maxRecords,
+        batchSize: request.batchSize,
         maxBytes: Math.min(request.maxBytes, cluster.brokerConfigs()['fetch.max.bytes']),
         isRecordLimit: request.shareAcquireMode === ShareAcquireMode.RECORD_LIMIT,
       }

@@ -87,9 +87,15 @@ function initialize(
   if (isFenced(state, command)) return refuse(ErrorCode.FENCED_STATE_EPOCH)
   assert(stateEpoch > (state?.stateEpoch ?? -1), 'state is replaced without a higher state epoch')
   const value: ShareSnapshot = {
-    ...{ snapshotEpoch: nextSnapshotEpoch(state), stateEpoch, leaderEpoch: -1 },
-    ...{ startOffset, stateBatches: [], deliveryCompleteCount: 0, totals: NO_DELIVERY_TOTALS },
-    ...{ createTimestamp: nowMs, writeTimestamp: nowMs },
+    snapshotEpoch: nextSnapshotEpoch(state),
+    stateEpoch,
+    leaderEpoch: -1,
+    startOffset,
+    stateBatches: [],
+    deliveryCompleteCount: 0,
+    totals: NO_DELIVERY_TOTALS,
+    createTimestamp: nowMs,
+    writeTimestamp: nowMs,
   }
   return { record: { id, type: 'snapshot', value }, result: SUCCEEDED }
 }
@@ -121,7 +127,9 @@ function withoutLost(state: ShareSnapshot, lostFrom: number): ShareSnapshot {
     .filter(({ firstOffset }) => firstOffset < lostFrom)
     .map((batch) => ({ ...batch, lastOffset: Math.min(batch.lastOffset, lostFrom - 1) }))
   return {
-    ...{ ...state, stateBatches, startOffset: Math.min(state.startOffset, lostFrom) },
+    ...state,
+    stateBatches,
+    startOffset: Math.min(state.startOffset, lostFrom),
     deliveryCompleteCount: Math.min(countOffsets(stateBatches, isDeliveryDone), INT32_MAX),
   }
 }
@@ -183,8 +191,15 @@ function nextSnapshotEpoch(state: ShareSnapshot | undefined): number {
 function summaryOf({ id, state }: StoredShareState): ReportedState {
   const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount, totals } = state
   return {
-    ...{ topicId: id.topicId, partition: id.partition, stateEpoch, leaderEpoch, startOffset },
-    ...{ createTimestamp: state.createTimestamp, deliveryCompleteCount, totals, stateBatches: [] },
+    topicId: id.topicId,
+    partition: id.partition,
+    stateEpoch,
+    leaderEpoch,
+    startOffset,
+    createTimestamp: state.createTimestamp,
+    deliveryCompleteCount,
+    totals,
+    stateBatches: [],
     archivingCount: countOffsets(state.stateBatches, (of) => of === DeliveryState.ARCHIVING),
   }
 }

@@ -19,10 +19,7 @@ import {
   type StateCommandResult,
 } from './state-commands.ts'
 
-const NO_STATE = {
-  ...{ startOffset: -1, leaderEpoch: -1, stateEpoch: 0 },
-  ...{ deliveryCompleteCount: -1, createTimestamp: -1 },
-}
+const NO_STATE = { startOffset: -1, leaderEpoch: -1, stateEpoch: 0, deliveryCompleteCount: -1, createTimestamp: -1 }
 
 export class ShareStateAdmin implements ShareStatePort {
   readonly #cluster: ShareCluster
@@ -60,7 +57,10 @@ export class ShareStateAdmin implements ShareStatePort {
       const { startOffset, leaderEpoch, stateEpoch, createTimestamp, deliveryCompleteCount } = states[0] ?? NO_STATE
       return {
         ...resultOf(partitions[i]!, outcomeOf(errorCode)),
-        ...{ startOffset, leaderEpoch, stateEpoch, createTimestamp },
+        startOffset,
+        leaderEpoch,
+        stateEpoch,
+        createTimestamp,
         deliveryCompleteCount: startOffset < 0 ? -1 : deliveryCompleteCount,
       }
     })

@@ -30,8 +30,11 @@ function remoteCoordinator() {
     },
   }
   const cluster = {
-    ...{ nodeId: asNodeId(1), calls, brokerConfigs: () => configs },
-    ...{ shardOf: () => 0, leaderOf: () => asNodeId(2) },
+    nodeId: asNodeId(1),
+    calls,
+    brokerConfigs: () => configs,
+    shardOf: () => 0,
+    leaderOf: () => asNodeId(2),
     stateTopic: () => ({ topicId, partitionCount: 1 }),
   } as unknown as ShareCluster
   const env = { clock: time.clock, timers: time.timers, host: time.host, log }
@@ -52,11 +55,22 @@ test('a group id that no share group can have is not sent', async () => {
 test('large states come in several responses, each of which can be decoded', async (t) => {
   const { time, coordinator, read, responseBytes } = remoteCoordinator()
   const stateBatches = Array.from({ length: 20_000 }, (_, i) => ({
-    ...{ firstOffset: 2 * i, lastOffset: 2 * i, deliveryState: 2, deliveryCount: 1, retryAtMs: 0 },
+    firstOffset: 2 * i,
+    lastOffset: 2 * i,
+    deliveryState: 2,
+    deliveryCount: 1,
+    retryAtMs: 0,
   }))
   const state = {
-    ...{ topicId, stateEpoch: 1, leaderEpoch: 1, startOffset: 0, createTimestamp: 0 },
-    ...{ deliveryCompleteCount: 0, archivingCount: 0, stateBatches, totals: NO_DELIVERY_TOTALS },
+    topicId,
+    stateEpoch: 1,
+    leaderEpoch: 1,
+    startOffset: 0,
+    createTimestamp: 0,
+    deliveryCompleteCount: 0,
+    archivingCount: 0,
+    stateBatches,
+    totals: NO_DELIVERY_TOTALS,
   }
   t.mock.method(coordinator, 'execute', async (commands: readonly StateCommand[]) =>
     commands.map(({ partition }) => ({ errorCode: 0, states: [{ ...state, partition }] })),

@@ -83,9 +83,18 @@ export function newStateCommand(
   fields: Partial<StateCommand> = {},
 ): StateCommand {
   return {
-    ...{ kind, shard: -1, groupId, topicId, partition, stateEpoch: -1, leaderEpoch: -1 },
-    ...{ startOffset: -1, stateBatches: [], totals: NO_DELIVERY_TOTALS },
-    ...{ createTimestamp: -1, eraStarts: [] },
+    kind,
+    shard: -1,
+    groupId,
+    topicId,
+    partition,
+    stateEpoch: -1,
+    leaderEpoch: -1,
+    startOffset: -1,
+    stateBatches: [],
+    totals: NO_DELIVERY_TOTALS,
+    createTimestamp: -1,
+    eraStarts: [],
     ...fields,
   }
 }

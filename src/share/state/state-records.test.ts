@@ -10,10 +10,17 @@ import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord }
 const FIXTURE = join(import.meta.dirname, 'fixtures', 'share-state-v0.json')
 const id = { groupId: 'workers', topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const batch = (firstOffset: number, lastOffset: number, deliveryState: number, retryAtMs = 0) => ({
-  ...{ firstOffset, lastOffset, deliveryState, deliveryCount: 2, retryAtMs },
+  firstOffset,
+  lastOffset,
+  deliveryState,
+  deliveryCount: 2,
+  retryAtMs,
 })
 const update = {
-  ...{ snapshotEpoch: 1, leaderEpoch: 5, startOffset: 10, deliveryCompleteCount: 3 },
+  snapshotEpoch: 1,
+  leaderEpoch: 5,
+  startOffset: 10,
+  deliveryCompleteCount: 3,
   stateBatches: [batch(10, 11, 0, 1_700_000_060_000), batch(12, 13, 2), batch(14, 14, 3), batch(20, 20, 4)],
   totals: { redelivered: 9, archived: 2, deadLettered: 1 },
 }

@@ -37,7 +37,10 @@ async function shardRig(log = new ReplicatedLogDouble()) {
     return (await shard.execute([newStateCommand(kind, id, fields)]))[0]!
   }
   return {
-    ...{ time, log, shard, metadata },
+    time,
+    log,
+    shard,
+    metadata,
     run: async (kind: number, fields: Partial<StateCommand> = {}) => errorName((await execute(kind, fields)).errorCode),
     observed: async () => ({ createTimestamp: (await execute(SUMMARIZE)).states[0]!.createTimestamp }),
     startOffset: async (partition = 0) => (await execute(SUMMARIZE, { partition })).states[0]?.startOffset,

@@ -91,9 +91,13 @@ export class TieredLogDouble {
     })
     const stem = `${TIERED_FOLDER}${String(from).padStart(20, '0')}-${this.epochs.last}-${this.#manifests}`
     const segment: TieredSegment = {
-      ...{ from, to: this.end, bytes: records.length, firstTimestampMs: batches[0]!.maxTimestampMs },
+      from,
+      to: this.end,
+      bytes: records.length,
+      firstTimestampMs: batches[0]!.maxTimestampMs,
       maxTimestampMs: Math.max(...batches.map(({ maxTimestampMs }) => maxTimestampMs)),
-      ...{ records: `${stem}.log`, extras: `${stem}.extras` },
+      records: `${stem}.log`,
+      extras: `${stem}.extras`,
       ...(aborted.length === 0 ? {} : { aborted: { transactions: aborted.length, extrasBytes: extras.length } }),
     }
     // No Buffer: those share their memory with what is cut out of them.
@@ -113,7 +117,7 @@ export class TieredLogDouble {
     this.#objects.objects.set(manifest, encodeManifest(content))
     const bytes = segments.reduce((sum, segment) => sum + segment.bytes, 0)
     const start = segments[0]?.from ?? asOffset(0)
-    this.state = { ...{ epoch, manifest, start, end, bytes }, segments: segments.length }
+    this.state = { epoch, manifest, start, end, bytes, segments: segments.length }
   }
 
   get segments(): readonly TieredSegment[] {

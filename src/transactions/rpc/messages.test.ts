@@ -60,8 +60,14 @@ test('a marker', () => {
     address: [15, 0],
     item: [
       {
-        ...{ topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 5, leaderEpoch: 6 },
-        ...{ producerId: 7, producerEpoch: 3, committed: true, transactionVersion: 2, position },
+        topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',
+        partition: 5,
+        leaderEpoch: 6,
+        producerId: 7,
+        producerEpoch: 3,
+        committed: true,
+        transactionVersion: 2,
+        position,
       },
       '0000 02 00000000000000000000000000000001 00000005 00000006 0000000000000007 0003 01 02 ' +
         '00000004 0000000000000009 00 00 00',

@@ -85,10 +85,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
   const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: assert.fail, child: () => logger }
   const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configTexts)) })
-  const coordinator = new TransactionCoordinator({
-    ...{ env, cluster, metrics },
-    ...{ configs: () => configs, calls: undefined },
-  })
+  const coordinator = new TransactionCoordinator({ env, cluster, metrics, configs: () => configs, calls: undefined })
   coordinator.addPartition(0, log)
   coordinator.start()
   await time.settle()

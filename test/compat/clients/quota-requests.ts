@@ -97,9 +97,7 @@ export async function askAboutQuotas(bootstrap: string): Promise<void> {
   const { host, port } = parseHostPort(bootstrap)!
   const client = await RawClient.connect(new NodeNetwork(), port, { host })
   const alter = async (entity: Entity, changes: Changes): Promise<number | undefined> => {
-    const ops = Object.entries(changes).map(([key, value]) => ({
-      ...{ key, value: value ?? 0, remove: value === null },
-    }))
+    const ops = Object.entries(changes).map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }))
     const parts = entity.map(([entityType, entityName]) => ({ entityType, entityName }))
     const request = { entries: [{ entity: parts, ops }], validateOnly: false }
     return (await client.send(APIS.AlterClientQuotas, 1, request)).entries[0]?.errorCode
@@ -108,7 +106,7 @@ export async function askAboutQuotas(bootstrap: string): Promise<void> {
     equal(await alter(entity, changes), error, JSON.stringify([entity, changes]))
   }
   for (const [asked, strict, error, found] of described) {
-    const components = asked.map(([entityType, matchType, match]) => ({ ...{ entityType, matchType, match } }))
+    const components = asked.map(([entityType, matchType, match]) => ({ entityType, matchType, match }))
     const answer = await client.send(APIS.DescribeClientQuotas, 1, { components, strict })
     const got = [answer.errorCode, answer.entries?.length ?? 0]
     equal(got, [error, found], JSON.stringify([asked, strict]))

@@ -48,7 +48,9 @@ export async function startSecuredSource(context: Context, version: SourceVersio
     SASL_PLAINTEXT: `127.0.0.1:${port + 2}`,
   }
   const kafka = await startKafkaSource({
-    ...{ version, directory, brokers: 1 },
+    version,
+    directory,
+    brokers: 1,
     moreListeners: Object.entries(addresses).map((pair) => pair.join('://')),
     settings: [...brokerSettings(version), ...store('key', broker.JKS, 'JKS'), ...store('trust', ca, 'PEM')],
   })

@@ -11,8 +11,15 @@ export const PART_BYTES_MIN = 5 * 1024 * 1024
 
 export function clientOf(own: Pick<S3Options, 'endpoint' | 'bucket'> & Partial<S3Options>): S3Client {
   const options: S3Options = {
-    ...{ region: 'us-east-1', isInPath: true, prefix: '', checksum: 'md5', headers: {} },
-    ...{ authorities: undefined, partBytes: PART_BYTES_MIN, pageObjects: 1000, ...own },
+    region: 'us-east-1',
+    isInPath: true,
+    prefix: '',
+    checksum: 'md5',
+    headers: {},
+    authorities: undefined,
+    partBytes: PART_BYTES_MIN,
+    pageObjects: 1000,
+    ...own,
   }
   const keys = fixedKeys({ accessKeyId: ACCESS_KEY, secretAccessKey: SECRET_KEY })
   return new S3Client(options, keys, nodeEnv())

@@ -51,9 +51,16 @@ const authority = new TestAuthority('authority')
 
 function storeWith(own: Partial<S3Options> = {}, keys: Partial<typeof KEYS> = {}): ObjectStore {
   const options: S3Options = {
-    ...{ endpoint: `http://127.0.0.1:${ports.plain}`, region: REGION, bucket: BUCKET },
-    ...{ isInPath: true, prefix: `folder/${folders++}/`, checksum: 'crc32c', headers: {} },
-    ...{ authorities: undefined, partBytes: PART_BYTES, pageObjects: CONTRACT_PAGE_OBJECTS },
+    endpoint: `http://127.0.0.1:${ports.plain}`,
+    region: REGION,
+    bucket: BUCKET,
+    isInPath: true,
+    prefix: `folder/${folders++}/`,
+    checksum: 'crc32c',
+    headers: {},
+    authorities: undefined,
+    partBytes: PART_BYTES,
+    pageObjects: CONTRACT_PAGE_OBJECTS,
     ...own,
   }
   const source = fixedKeys({ ...KEYS, sessionToken: undefined, ...keys })

@@ -176,7 +176,9 @@ export class StoreTrial {
   #newCluster(name: string): ClusterProcesses {
     const own = [`chronik.object.store=s3://${BUCKET}/tiers`, 'log.retention.check.interval.ms=1000']
     return new ClusterProcesses({
-      ...{ directory: path.join(this.#directory, name), nodes: 3, portBase: this.#portBase },
+      directory: path.join(this.#directory, name),
+      nodes: 3,
+      portBase: this.#portBase,
       settings: [...this.#s3, ...own.flatMap((setting) => ['--set', setting])],
     })
   }

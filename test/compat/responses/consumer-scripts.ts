@@ -211,7 +211,11 @@ const migration: Script = async (c) => {
   const metadata = encodeVersioned(consumerProtocolSubscription, 3, { topics: [topic.name] })
   const joinClassic = (label: string, memberId: string, protocolType = 'consumer', name = 'range') =>
     c.ask(label, APIS.JoinGroup, {
-      ...{ groupId: c.id, sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000, memberId, protocolType },
+      groupId: c.id,
+      sessionTimeoutMs: 60_000,
+      rebalanceTimeoutMs: 60_000,
+      memberId,
+      protocolType,
       protocols: [{ name, metadata }],
     })
   const { memberId } = await joinClassic('', '')

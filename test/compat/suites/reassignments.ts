@@ -23,7 +23,7 @@ export const reassignmentsSuite: Suite = {
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
     const directory = path.join(context.directory, 'reassignments')
-    const nodes = new ClusterProcesses({ ...{ directory, nodes: 4, portBase: await context.freePorts(PORTS) } })
+    const nodes = new ClusterProcesses({ directory, nodes: 4, portBase: await context.freePorts(PORTS) })
     context.afterSuite(() => nodes.close())
     await nodes.open()
     const tools = new Tools(context, nodes)

@@ -98,7 +98,10 @@ export class UpgradedClients {
     const { length } = this.#committed
     const topics = [TOPIC]
     const consumer = new GroupConsumer(this.#own, {
-      ...{ groupId: 'readers', topics, protocol: 'consumer', startAt: 'beginning' },
+      groupId: 'readers',
+      topics,
+      protocol: 'consumer',
+      startAt: 'beginning',
     })
     const read: string[] = []
     await waitFor('the committed records', TIMEOUT_MS, async () => {

@@ -13,7 +13,9 @@ export const replicationModel: Model = {
     })),
   variants: variants.map(({ name, law, breaks, bounds, script }) => ({
     ...check(name, bounds, script),
-    ...{ name, breaks: `${breaks} (${law})`, scripted: script.length },
+    name,
+    breaks: `${breaks} (${law})`,
+    scripted: script.length,
   })),
   describeTrace,
 }

@@ -49,7 +49,10 @@ function hurried(): Timers {
 
 /** Leads nothing; node 3 does. */
 const follower = (): Omit<TransferNode, 'calls'> => ({
-  ...{ nodeId: one, clock: new ManualTimers(), timers: hurried(), timing: { transferMs: 1_000 } },
+  nodeId: one,
+  clock: new ManualTimers(),
+  timers: hurried(),
+  timing: { transferMs: 1_000 },
   leaderOf: () => ({ nodeId: three, epoch: term }),
   get: () => undefined,
   groups: () => [],
@@ -70,7 +73,8 @@ const transfers: Conversation = {
   },
   serve: (calls, hear) => {
     const led = replica({
-      ...{ raft: { role: 'leader', term, acceptsAppends: true }, transfer: hear },
+      raft: { role: 'leader', term, acceptsAppends: true },
+      transfer: hear,
       followers: { isCaughtUp: () => true },
       voters: [...voters, { nodeId: four }],
     })
@@ -90,10 +94,14 @@ const quorums: Conversation = {
   },
   serve: (calls, hear) => {
     const led = replica({
-      ...{ voters: voters.slice(0, 2), followers: { caughtUpMs: () => 400 } },
+      voters: voters.slice(0, 2),
+      followers: { caughtUpMs: () => 400 },
       peers: { learners: [] },
       raft: {
-        ...{ role: 'leader', term, commit: { offset: LARGE - 1 }, end },
+        role: 'leader',
+        term,
+        commit: { offset: LARGE - 1 },
+        end,
         followers: new Map([[one, { match: end, follows: true }]]),
       },
     })
@@ -106,16 +114,12 @@ const quorums: Conversation = {
   heard: ['here', 'elsewhere'],
   learned: [
     {
-      ...{ leader: 2, leaderEpoch: 7, highWatermark: LARGE - 1 },
+      leader: 2,
+      leaderEpoch: 7,
+      highWatermark: LARGE - 1,
       voters: [
-        {
-          ...{ nodeId: 1, directoryId: 'directory 1', logEnd: LARGE },
-          ...{ lastHeardMs: 1_001_000, caughtUpMs: 1_000_400 },
-        },
-        {
-          ...{ nodeId: 2, directoryId: 'directory 2', logEnd: LARGE },
-          ...{ lastHeardMs: 1_001_000, caughtUpMs: 1_001_000 },
-        },
+        { nodeId: 1, directoryId: 'directory 1', logEnd: LARGE, lastHeardMs: 1_001_000, caughtUpMs: 1_000_400 },
+        { nodeId: 2, directoryId: 'directory 2', logEnd: LARGE, lastHeardMs: 1_001_000, caughtUpMs: 1_001_000 },
       ],
     },
     undefined,
@@ -153,10 +157,13 @@ const healings: Conversation = {
     const voterSet = { has: () => true, hasQuorum: () => true }
     const groupOf = (id: LogId): RaftGroup =>
       replica({
-        ...{ id, voters, raft: { role: 'leader', commit: end, followers, voters: voterSet } },
+        id,
+        voters,
+        raft: { role: 'leader', commit: end, followers, voters: voterSet },
         sendSnapshot: (to: NodeId) => hear(['snapshot', id, to]),
         stored: {
-          ...{ end: { offset: damage.to }, tombstonesRemovedBelow: id === 'forgotten' ? damage.to : 5 },
+          end: { offset: damage.to },
+          tombstonesRemovedBelow: id === 'forgotten' ? damage.to : 5,
           read: ({ from, below }: { readonly from: number; readonly below: number }) => {
             hear([id, from, below])
             return Promise.resolve({ chunks: [batch] })
@@ -176,7 +183,9 @@ const healings: Conversation = {
 
 function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => void) {
   const stored = {
-    ...{ logStart: asOffset(0), localStart: asOffset(0), tombstonesRemovedBelow: asOffset(0) },
+    logStart: asOffset(0),
+    localStart: asOffset(0),
+    tombstonesRemovedBelow: asOffset(0),
     damage: id === 'lacks a snapshot' ? undefined : damage,
     repair: (bytes: Uint8Array) => {
       learn(bytes)
@@ -185,7 +194,11 @@ function sickReplica(id: LogId, learn: (what: unknown) => void, healed: () => vo
     },
   }
   return {
-    ...{ id, stored, voters, healed, needsSnapshot: id === 'lacks a snapshot' },
+    id,
+    stored,
+    voters,
+    healed,
+    needsSnapshot: id === 'lacks a snapshot',
     raft: { role: 'follower', leader: two, logStart: asOffset(0) },
     distrust: () => {
       learn(id)
@@ -217,7 +230,10 @@ const losses: Conversation = {
 function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => void): LossAcceptance {
   const isWhole = nodeId === one
   return new LossAcceptance({
-    ...{ nodeId, calls, nodes: [one, two, three], flush: () => Promise.resolve() },
+    nodeId,
+    calls,
+    nodes: [one, two, three],
+    flush: () => Promise.resolve(),
     random: { float: () => 0.25, below: () => 0, bytes: (count) => new Uint8Array(count) },
     formation: { lacksMajority: !isWhole, acceptLoss: () => hear('new disk') },
     groupOf: (id) =>
@@ -232,7 +248,10 @@ function lossAcceptance(nodeId: NodeId, calls: Rpc, hear: (what: unknown) => voi
 }
 
 const failed: Conversation = {
-  ...{ name: 'one that fails', methods: [], serve: () => undefined, heard: [] },
+  name: 'one that fails',
+  methods: [],
+  serve: () => undefined,
+  heard: [],
   ask: (calls) => calls.call(two, 65_535, new Uint8Array(0), 1_000).catch(String),
   learned: 'CallError: no method 65535 here yet',
 }

@@ -19,7 +19,11 @@ const refused = failed('INVALID_CONFIG', 'Es geht nicht.')
 const validateOnly = { validateOnly: true }
 const altered = { ...refused, resourceType: 2, resourceName: 't' }
 const created = {
-  ...{ ...DONE, name: 't', topicId: TOPIC, numPartitions: 2, replicationFactor: 3 },
+  ...DONE,
+  name: 't',
+  topicId: TOPIC,
+  numPartitions: 2,
+  replicationFactor: 3,
   configs: new Map([['segment.bytes', '4096']]),
 }
 
@@ -50,7 +54,9 @@ export const commands: {
     [
       [
         {
-          ...{ name: 't', numPartitions: -1, replicationFactor: 3 },
+          name: 't',
+          numPartitions: -1,
+          replicationFactor: 3,
           assignments: [{ partitionIndex: 0, brokerIds: [1, 2] }],
           configs: [
             { name: 'segment.bytes', value: '4096' },
@@ -86,12 +92,7 @@ export const commands: {
   ],
   incrementalAlterConfigs: [
     [
-      [
-        {
-          ...{ resourceType: 4, resourceName: '' },
-          configs: [{ name: 'log.retention.ms', configOperation: 1, value: null }],
-        },
-      ],
+      [{ resourceType: 4, resourceName: '', configs: [{ name: 'log.retention.ms', configOperation: 1, value: null }] }],
       validateOnly,
     ],
     [altered],
@@ -100,7 +101,11 @@ export const commands: {
   registerBroker: [
     [
       {
-        ...{ nodeId: asNodeId(1), directoryId: 'F5cW', rack: null, raft: 'a:1', http: null },
+        nodeId: asNodeId(1),
+        directoryId: 'F5cW',
+        rack: null,
+        raft: 'a:1',
+        http: null,
         listeners: [{ name: 'LAN', host: 'a', port: 9092, securityProtocol: 'PLAINTEXT' }],
       },
     ],

@@ -85,9 +85,7 @@ const EPOCH = 3
 export async function fillDirectory(env: Env): Promise<void> {
   const store = await openStore(env, { ...SMALL_STORE, directory: DIRECTORY })
   const make = (id: string): StoredLog => {
-    const log = store.create(asLogId(id), {
-      ...{ directory: `${id}-0`, config: SMALL_LOG, descriptor: Uint8Array.of(1, 2) },
-    })
+    const log = store.create(asLogId(id), { directory: `${id}-0`, config: SMALL_LOG, descriptor: Uint8Array.of(1, 2) })
     log.startEpoch(position(1, 0).epoch)
     return log
   }
@@ -128,8 +126,16 @@ export async function readDirectory(env: Env): Promise<unknown> {
       from = read.next
     }
     logs.push({
-      ...{ id, descriptor, logStart, end, hardState, tombstonesRemovedBelow, damage },
-      ...{ epochs: log.epochs.entries, bytes: Buffer.concat(parts), segments: log.segments().map(inLog) },
+      id,
+      descriptor,
+      logStart,
+      end,
+      hardState,
+      tombstonesRemovedBelow,
+      damage,
+      epochs: log.epochs.entries,
+      bytes: Buffer.concat(parts),
+      segments: log.segments().map(inLog),
       snapshot: await log.snapshots.latest(end.offset),
     })
   }
@@ -140,5 +146,9 @@ export const inDirectory: readonly Format[] = [identity, replaced, suspect]
 
 /** Without what its file tells. */
 const inLog = ({ baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs }: SegmentInfo) => ({
-  ...{ baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs },
+  baseOffset,
+  endOffset,
+  bytes,
+  maxTimestampMs,
+  firstTimestampMs,
 })

@@ -102,8 +102,13 @@ const proofs = (['with a secret', 'without'] as const).flatMap((secret) => {
 })
 
 const emptyStatus: FormationStatus = {
-  ...{ version: STATUS_VERSION, peers: '1@a:1,2@b:2', lost: false, formed: null, whole: false },
-  ...{ replaced: [], asks: null },
+  version: STATUS_VERSION,
+  peers: '1@a:1,2@b:2',
+  lost: false,
+  formed: null,
+  whole: false,
+  replaced: [],
+  asks: null,
 }
 
 const formation = format<FormationStatus>({
@@ -111,7 +116,7 @@ const formation = format<FormationStatus>({
   values: [
     emptyStatus,
     { ...emptyStatus, lost: true, replaced: ['F5cW+1.q0Xe', 'x+2.y'], asks: 'F5cW+2.9aLm' },
-    { ...{ ...emptyStatus, whole: true }, formed: { clusterId: 'kX3tPq9WQ0mZr5uYf2bN1A', voters: [[1, 'F5cW']] } },
+    { ...emptyStatus, whole: true, formed: { clusterId: 'kX3tPq9WQ0mZr5uYf2bN1A', voters: [[1, 'F5cW']] } },
   ],
   write: encodeStatus,
   read: decodeStatus,
@@ -129,8 +134,11 @@ const peers = format<readonly PeerAddress[]>({
   write: (list) => {
     const said: Uint8Array[] = []
     const node = new Formation({
-      ...{ peers: list, timers: new ManualTimers(), log: createLogger({ level: 'silent' }) },
-      ...{ self: { nodeId: one, directoryId: 'x', presentId: 'x' }, formed: undefined },
+      peers: list,
+      timers: new ManualTimers(),
+      log: createLogger({ level: 'silent' }),
+      self: { nodeId: one, directoryId: 'x', presentId: 'x' },
+      formed: undefined,
       store: { replacedDirectories: { all: [] } },
       send: (_: number, body: Uint8Array) => said.push(body) > 0,
     } as unknown as FormationOptions)

@@ -35,15 +35,17 @@ const OTHER_TOPIC = 'a-_cPq9WQ0mZr5uYf2bN1A'
 const [one, two] = [asNodeId(1), asNodeId(2 ** 31 - 1)]
 
 const broker: BrokerImage = {
-  ...{ nodeId: one, directoryId: 'F5cW+1.q0Xe', rack: 'Süd', raft: 'a:1', http: 'a:2' },
+  nodeId: one,
+  directoryId: 'F5cW+1.q0Xe',
+  rack: 'Süd',
+  raft: 'a:1',
+  http: 'a:2',
   listeners: [
     { name: 'PLAINTEXT', host: 'a', port: 9092, securityProtocol: 'PLAINTEXT' },
     { name: 'LAN', host: '::1', port: 65_535, securityProtocol: 'SASL_SSL' },
   ],
 }
-const plainBroker: BrokerImage = {
-  ...{ nodeId: two, directoryId: 'x', rack: null, raft: null, http: null, listeners: [] },
-}
+const plainBroker: BrokerImage = { nodeId: two, directoryId: 'x', rack: null, raft: null, http: null, listeners: [] }
 
 /** Written only once every node knows it. */
 type Later =
@@ -136,19 +138,32 @@ function stateAfter(records: readonly MetadataRecord[]): typeof EMPTY_METADATA {
 }
 
 const entry: OffsetEntry = {
-  ...{ offset: LARGE, leaderEpoch: 7, metadata: 'Grüße', topicId: TOPIC },
-  ...{ commitTimestampMs: LARGE + 1, expireTimestampMs: -1 },
+  offset: LARGE,
+  leaderEpoch: 7,
+  metadata: 'Grüße',
+  topicId: TOPIC,
+  commitTimestampMs: LARGE + 1,
+  expireTimestampMs: -1,
 }
 const NO_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAA'
 const offset = { type: 'offset', group: 'g', topic: 't', partition: 3 } as const
 const member = {
-  ...{ memberId: 'm-1', groupInstanceId: 'static', clientId: 'c', clientHost: '/127.0.0.1' },
-  ...{ rebalanceTimeout: 60_000, sessionTimeout: 45_000 },
-  ...{ subscription: Uint8Array.of(0, 1), assignment: Uint8Array.of(2) },
+  memberId: 'm-1',
+  groupInstanceId: 'static',
+  clientId: 'c',
+  clientHost: '/127.0.0.1',
+  rebalanceTimeout: 60_000,
+  sessionTimeout: 45_000,
+  subscription: Uint8Array.of(0, 1),
+  assignment: Uint8Array.of(2),
 }
 const group = {
-  ...{ protocolType: 'consumer', generation: 2 ** 31 - 1, protocol: 'range', leader: 'm-1' },
-  ...{ currentStateTimestamp: LARGE, members: [member, { ...member, groupInstanceId: null }] },
+  protocolType: 'consumer',
+  generation: 2 ** 31 - 1,
+  protocol: 'range',
+  leader: 'm-1',
+  currentStateTimestamp: LARGE,
+  members: [member, { ...member, groupInstanceId: null }],
 }
 
 /** Each layout of an offset has its condition: a topic id, none, an expiry of its own. */
@@ -160,7 +175,7 @@ const groupRecord = format<OffsetRecord | GroupMetadataRecord>({
     { ...offset, entry: { ...entry, topicId: NO_TOPIC_ID, leaderEpoch: -1, expireTimestampMs: LARGE + 2 } },
     { ...offset, entry: null },
     { type: 'group', group: 'g', metadata: group },
-    { ...{ type: 'group', group: 'empty' }, metadata: { ...group, protocol: null, leader: null, members: [] } },
+    { type: 'group', group: 'empty', metadata: { ...group, protocol: null, leader: null, members: [] } },
     { type: 'group', group: 'g', metadata: null },
   ],
   write: (record) => {
@@ -175,8 +190,11 @@ const groupRecord = format<OffsetRecord | GroupMetadataRecord>({
 })
 
 const produced = {
-  ...{ firstSequence: 0, lastSequence: 2 ** 31 - 1, leaderEpoch: asLeaderEpoch(5) },
-  ...{ baseOffset: asOffset(LARGE), lastOffset: asOffset(LARGE + 9) },
+  firstSequence: 0,
+  lastSequence: 2 ** 31 - 1,
+  leaderEpoch: asLeaderEpoch(5),
+  baseOffset: asOffset(LARGE),
+  lastOffset: asOffset(LARGE + 9),
 }
 
 /** The released build has no table of levels. */

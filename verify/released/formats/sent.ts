@@ -28,10 +28,18 @@ const frame = format<Uint8Array>({
 })
 
 const quietHeartbeat: Heartbeat = {
-  ...{ fromBoot: 'a', toBoot: 'b', session: 1, echoSession: 0, seq: 127, round: 128 },
-  ...{ urgent: false, objectionsVersion: LARGE },
+  fromBoot: 'a',
+  toBoot: 'b',
+  session: 1,
+  echoSession: 0,
+  seq: 127,
+  round: 128,
+  urgent: false,
+  objectionsVersion: LARGE,
   receipt: { seq: 2, claims: 3, objections: 4, status: 5, round: LARGE },
-  ...{ claims: undefined, objections: undefined, status: undefined },
+  claims: undefined,
+  objections: undefined,
+  status: undefined,
 }
 
 const heartbeat = format<Heartbeat>({
@@ -39,16 +47,19 @@ const heartbeat = format<Heartbeat>({
   values: [
     quietHeartbeat,
     {
-      ...{ ...quietHeartbeat, urgent: true },
+      ...quietHeartbeat,
+      urgent: true,
       claims: {
-        ...{ after: 3, through: 300 },
+        after: 3,
+        through: 300,
         entries: [
           { version: 4, group: GROUP, epoch: asLeaderEpoch(2 ** 31 - 1) },
           { version: 299, group: GROUP, epoch: undefined },
         ],
       },
       objections: {
-        ...{ after: 0, through: 3 },
+        after: 0,
+        through: 3,
         entries: [
           { version: 1, claim: 8, objection: 'unknown' },
           { version: 2, claim: LARGE, objection: 'withdrawn' },
@@ -90,22 +101,24 @@ const fitness = format<Fit>({
     node.onStatus(two, bytes)
     return { takesOver: node.mayPeerTakeOver(two), isTrusted: node.isPeerTrusted(two) }
   },
-  means: ({ isFull, isSuspect, isLeaving }) => ({ ...{ takesOver: !isFull && !isLeaving, isTrusted: !isSuspect } }),
+  means: ({ isFull, isSuspect, isLeaving }) => ({ takesOver: !isFull && !isLeaving, isTrusted: !isSuspect }),
 })
 
 function fitnessOf({ isFull, isSuspect }: Fit, say: (status: Uint8Array) => void): DiskHealth {
   const time = new ManualTimers()
   return new DiskHealth({
-    ...{ clock: time, timers: time, say, isFull: () => isFull, isSuspect: () => isSuspect },
+    clock: time,
+    timers: time,
+    say,
+    isFull: () => isFull,
+    isSuspect: () => isSuspect,
     flush: () => Promise.resolve(),
     onChanged: () => undefined,
     onHandOver: () => undefined,
   })
 }
 
-const at = (epoch: number, offset: number): Position => ({
-  ...{ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) },
-})
+const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 const epochs = [
   { epoch: asLeaderEpoch(2), start: asOffset(0) },
   { epoch: asLeaderEpoch(5), start: asOffset(LARGE) },
@@ -114,8 +127,12 @@ const term = asLeaderEpoch(2 ** 31 - 1)
 const logStart = asOffset(LARGE + 1)
 const round = 0xffff_ffff
 const install = {
-  ...{ term, logStart, begin: logStart, keep: at(5, LARGE) },
-  ...{ tombstonesRemovedBelow: asOffset(LARGE + 2), epochs },
+  term,
+  logStart,
+  begin: logStart,
+  keep: at(5, LARGE),
+  tombstonesRemovedBelow: asOffset(LARGE + 2),
+  epochs,
 }
 
 const groupMessages: {
@@ -130,11 +147,24 @@ const groupMessages: {
   'vote-grant': [{ kind: 'vote-grant', term, candidacy: round, logStart }],
   'vote-refusal': [{ kind: 'vote-refusal', term }],
   append: [true, false].map((probe) => ({
-    ...{ kind: 'append', term, prev: at(4, 8), commit: at(3, 7), logStart, probe, round },
-    ...{ starts: epochs, batches: [] },
+    kind: 'append',
+    term,
+    prev: at(4, 8),
+    commit: at(3, 7),
+    logStart,
+    probe,
+    round,
+    starts: epochs,
+    batches: [],
   })),
   ack: [true, false].map((suspect) => ({
-    ...{ kind: 'ack', term, durable: at(4, 9), accepted: at(4, 10), logStart, round, suspect },
+    kind: 'ack',
+    term,
+    durable: at(4, 9),
+    accepted: at(4, 10),
+    logStart,
+    round,
+    suspect,
     begunBelow: asOffset(LARGE + 3),
   })),
   mismatch: [{ kind: 'mismatch', term, prev: at(3, 1), end: at(4, 2), logStart, epochs }],
@@ -173,7 +203,10 @@ function carried(message: Message): object {
 function withoutSource({ message, ...rest }: ReturnType<typeof decodeGroupMessage>): unknown {
   if (message.kind !== 'append') return { message: carried(message), ...rest }
   const batches = message.batches.map(({ baseOffset, nextOffset, at, summary }) => ({
-    ...{ baseOffset, nextOffset, at, summary },
+    baseOffset,
+    nextOffset,
+    at,
+    summary,
   }))
   return { message: { ...message, batches }, ...rest }
 }

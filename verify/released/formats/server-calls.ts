@@ -23,7 +23,10 @@ const endOffsets: Conversation = {
     const partitions = [{ index: 0 }, { index: 1 }]
     const image = { topics: new Map([['t', { id: 'id', name: 't', partitions }]]) }
     const asking = new EndOffsets({
-      ...{ timers: new ManualTimers(), calls, controller: { image }, topics: () => ['t'] },
+      timers: new ManualTimers(),
+      calls,
+      controller: { image },
+      topics: () => ['t'],
       host: { get: () => undefined, leaderOf: () => ({ nodeId: two, epoch: asLeaderEpoch(1) }) },
     } as unknown as EndOffsetsOptions)
     await asking.refresh()
@@ -93,7 +96,11 @@ async function watchingNode(nodeId: number, calls: Rpc) {
   const log = events.watch(createLogger({ level: 'silent' }))
   const disk = { freeBytes: () => Promise.resolve(LARGE), sizeBytes: () => Promise.resolve(LARGE) }
   const node = new Watching({
-    ...{ nodeId, calls, events, dataDir: '/data', env: { clock: time, timers: time, disk, log } },
+    nodeId,
+    calls,
+    events,
+    dataDir: '/data',
+    env: { clock: time, timers: time, disk, log },
     metrics: { sum: () => LARGE, series: () => [{ value: LARGE }], observations: () => undefined },
     admin: { view: () => ({ nodes: [one, two].map((id) => ({ nodeId: id, up: true })) }) },
   } as unknown as WatchingOptions)

@@ -61,19 +61,27 @@ const journalRecords: {
   copy: [{ ...log, ...bytesOf, ...blob, type: 'copy' }],
   extent: [
     {
-      ...{ ...log, ...bytesOf, type: 'extent', epoch: asLeaderEpoch(4), segment: asOffset(5) },
-      ...{ position: LARGE + 1, bytes: LARGE + 2, crc: 6, firstTimestampMs: LARGE + 3 },
+      ...log,
+      ...bytesOf,
+      type: 'extent',
+      epoch: asLeaderEpoch(4),
+      segment: asOffset(5),
+      position: LARGE + 1,
+      bytes: LARGE + 2,
+      crc: 6,
+      firstTimestampMs: LARGE + 3,
     },
   ],
-  truncate: [
-    { ...{ ...log, type: 'truncate', epoch: asLeaderEpoch(-1) }, ...{ offset: asOffset(LARGE), keptBytes: LARGE + 1 } },
-  ],
-  install: [
-    { ...{ ...log, type: 'install', logStart: asOffset(LARGE) }, ...{ tombstonesRemovedBelow: asOffset(8), epochs } },
-  ],
+  truncate: [{ ...log, type: 'truncate', epoch: asLeaderEpoch(-1), offset: asOffset(LARGE), keptBytes: LARGE + 1 }],
+  install: [{ ...log, type: 'install', logStart: asOffset(LARGE), tombstonesRemovedBelow: asOffset(8), epochs }],
   replace: [
     {
-      ...{ ...log, ...bytesOf, type: 'replace', revision: LARGE + 1, bytes: LARGE + 2, crc: 7 },
+      ...log,
+      ...bytesOf,
+      type: 'replace',
+      revision: LARGE + 1,
+      bytes: LARGE + 2,
+      crc: 7,
       tombstonesRemovedBelow: asOffset(LARGE + 3),
     },
   ],
@@ -130,13 +138,17 @@ const checkpoint = format<readonly JournalRecord[]>({
       extentOf(0, 10, 0),
       extentOf(10, 20, 10),
       {
-        ...{ ...log, type: 'replace', base: asOffset(0), end: asOffset(10), revision: 3 },
-        ...{ bytes: 50, crc: 1, maxTimestampMs: 5, tombstonesRemovedBelow: asOffset(9) },
+        ...log,
+        type: 'replace',
+        base: asOffset(0),
+        end: asOffset(10),
+        revision: 3,
+        bytes: 50,
+        crc: 1,
+        maxTimestampMs: 5,
+        tombstonesRemovedBelow: asOffset(9),
       },
-      {
-        ...{ ...log, type: 'append', base: asOffset(20), end: asOffset(LARGE) },
-        ...{ maxTimestampMs: LARGE, ...blob },
-      },
+      { ...log, type: 'append', base: asOffset(20), end: asOffset(LARGE), maxTimestampMs: LARGE, ...blob },
       { ...log, type: 'log-start', offset: asOffset(2) },
     ],
   ],
@@ -147,9 +159,17 @@ const checkpoint = format<readonly JournalRecord[]>({
 
 function extentOf(base: number, end: number, segment: number): JournalRecord {
   return {
-    ...{ ...log, type: 'extent', epoch: asLeaderEpoch(4), crc: 1 },
-    ...{ base: asOffset(base), end: asOffset(end), segment: asOffset(segment), position: 0 },
-    ...{ bytes: 100, maxTimestampMs: LARGE, firstTimestampMs: 4 },
+    ...log,
+    type: 'extent',
+    epoch: asLeaderEpoch(4),
+    crc: 1,
+    base: asOffset(base),
+    end: asOffset(end),
+    segment: asOffset(segment),
+    position: 0,
+    bytes: 100,
+    maxTimestampMs: LARGE,
+    firstTimestampMs: 4,
   }
 }
 
@@ -195,10 +215,7 @@ const snapshot = format<Uint8Array>({
 
 const records: readonly NewRecord[] = [
   { key: null, value: Uint8Array.of(1), timestampMs: LARGE, headers: [] },
-  {
-    ...{ key: Uint8Array.of(2), value: null, timestampMs: LARGE - 500 },
-    headers: [{ key: Uint8Array.of(3), value: null }],
-  },
+  { key: Uint8Array.of(2), value: null, timestampMs: LARGE - 500, headers: [{ key: Uint8Array.of(3), value: null }] },
 ]
 
 /** As state machines write them, and as producers do. */

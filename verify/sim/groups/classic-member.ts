@@ -45,7 +45,10 @@ export class ClassicMember extends Member {
     if (this.#mustJoin || this.#partitions !== this.#options.partitions()) return this.#rebalance()
     const sentMs = client.world.nowMs
     const reply = await client.call(heartbeat, {
-      ...{ to: COORDINATOR, version: 4, errorOf, moment: 'heartbeat' },
+      to: COORDINATOR,
+      version: 4,
+      errorOf,
+      moment: 'heartbeat',
       body: { ...this.#identity, generationId: this.epoch },
     })
     if (!(await this.#succeeded('Heartbeat', reply))) return
@@ -59,7 +62,10 @@ export class ClassicMember extends Member {
     this.own([])
     if (this.instanceId !== null || this.memberId === '') return
     await this.client.call(leaveGroup, {
-      ...{ to: COORDINATOR, version: 4, errorOf, moment: 'leave' },
+      to: COORDINATOR,
+      version: 4,
+      errorOf,
+      moment: 'leave',
       body: { groupId: GROUP, members: [{ memberId: this.memberId }] },
     })
   }
@@ -81,10 +87,15 @@ export class ClassicMember extends Member {
     })
     const protocol = { protocolType: 'consumer', protocolName: isCooperative ? 'cooperative' : 'range' }
     const joined = await client.call(joinGroup, {
-      ...{ ...REBALANCE_CALL, version: 9, moment: 'reconcile' },
+      ...REBALANCE_CALL,
+      version: 9,
+      moment: 'reconcile',
       body: {
-        ...{ ...this.#identity, sessionTimeoutMs: SESSION_MS, rebalanceTimeoutMs: SESSION_MS },
-        ...{ protocolType: protocol.protocolType, protocols: [{ name: protocol.protocolName, metadata }] },
+        ...this.#identity,
+        sessionTimeoutMs: SESSION_MS,
+        rebalanceTimeoutMs: SESSION_MS,
+        protocolType: protocol.protocolType,
+        protocols: [{ name: protocol.protocolName, metadata }],
       },
     })
     if (joined.outcome === 'MEMBER_ID_REQUIRED') return void (this.memberId = joined.response!.memberId)
@@ -94,7 +105,9 @@ export class ClassicMember extends Member {
     this.epoch = generationId
     const assignments = leader === memberId && !skipAssignment ? this.#assign(members) : []
     const synced = await client.call(syncGroup, {
-      ...{ ...REBALANCE_CALL, version: 5, moment: 'reconcile' },
+      ...REBALANCE_CALL,
+      version: 5,
+      moment: 'reconcile',
       body: { ...this.#identity, generationId, ...protocol, assignments },
     })
     if (!(await this.#succeeded('SyncGroup', synced))) return

@@ -22,14 +22,20 @@ export class ConsumerMember extends Member {
     const topicPartitions = owned.length === 0 ? [] : [{ topicId: this.#topicId, partitions: owned }]
     const isChange = this.#reported !== owned.join()
     const everything = {
-      ...{ ...this.#subscription, serverAssignor: this.#serverAssignor || null },
+      ...this.#subscription,
+      serverAssignor: this.#serverAssignor || null,
       rebalanceTimeoutMs: SESSION_MS,
     }
     const { outcome, isRetriable, response } = await client.call(consumerGroupHeartbeat, {
-      ...{ to: { group: GROUP }, version: 1, moment: isChange ? 'reconcile' : 'heartbeat' },
+      to: { group: GROUP },
+      version: 1,
+      moment: isChange ? 'reconcile' : 'heartbeat',
       body: {
-        ...{ groupId: GROUP, memberId: this.memberId, memberEpoch: this.epoch },
-        ...{ instanceId: this.instanceId, ...(isChange ? { topicPartitions } : {}) },
+        groupId: GROUP,
+        memberId: this.memberId,
+        memberEpoch: this.epoch,
+        instanceId: this.instanceId,
+        ...(isChange ? { topicPartitions } : {}),
         ...(this.#reported === undefined ? everything : {}),
       },
       errorOf: ({ errorCode }) => errorCode,
@@ -62,7 +68,9 @@ export class ConsumerMember extends Member {
     this.own([])
     const memberEpoch = this.instanceId === null ? -1 : -2
     await this.client.call(consumerGroupHeartbeat, {
-      ...{ to: { group: GROUP }, version: 1, moment: 'leave' },
+      to: { group: GROUP },
+      version: 1,
+      moment: 'leave',
       body: { groupId: GROUP, memberId: this.memberId, instanceId: this.instanceId, memberEpoch },
       errorOf: ({ errorCode }) => errorCode,
     })

@@ -132,7 +132,9 @@ export class ConsumerWorkload implements Workload {
     while (this.#world.isFaulty) {
       await client.sleep(200)
       const { response } = await client.call(listGroups, {
-        ...{ to: { group: GROUP }, version: 5, body: { statesFilter: [], typesFilter: [] } },
+        to: { group: GROUP },
+        version: 5,
+        body: { statesFilter: [], typesFilter: [] },
         errorOf: ({ errorCode }) => errorCode,
       })
       const type = response?.groups.find(({ groupId }) => groupId === GROUP)?.groupType.toLowerCase()
@@ -149,7 +151,8 @@ export class ConsumerWorkload implements Workload {
     const sentMs = this.#world.nowMs
     const partitionIndexes = Array.from({ length: this.#partitions }, (_, i) => i)
     const { topics } = await client.insist(offsetFetch, {
-      ...{ to: { group: GROUP }, version: 7 },
+      to: { group: GROUP },
+      version: 7,
       body: { groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes }] },
       errorOf: (response) => response.errorCode || response.topics[0]!.partitions[0]!.errorCode,
     })
@@ -165,7 +168,8 @@ export async function grow(client: Client, name: string, count: number): Promise
   await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
   for (;;) {
     const { outcome, isRetriable } = await client.call(createPartitions, {
-      ...{ to: client.chance.between(1, client.world.plan.nodes), version: 3 },
+      to: client.chance.between(1, client.world.plan.nodes),
+      version: 3,
       body: { topics: [{ name, count, assignments: null }], timeoutMs: 500, validateOnly: false },
       errorOf: ({ results }) => results[0]!.errorCode,
     })

@@ -59,10 +59,14 @@ export abstract class Member {
       return { partitionIndex: commit.partition, committedOffset: commit.offset, committedMetadata: '' }
     })
     const { outcome, isRetriable, response } = await this.client.call(offsetCommit, {
-      ...{ to: { group: GROUP }, version: 9 },
+      to: { group: GROUP },
+      version: 9,
       body: {
-        ...{ groupId: GROUP, memberId: this.memberId, groupInstanceId: this.instanceId },
-        ...{ generationIdOrMemberEpoch: this.epoch, topics: [{ name: TOPIC, partitions }] },
+        groupId: GROUP,
+        memberId: this.memberId,
+        groupInstanceId: this.instanceId,
+        generationIdOrMemberEpoch: this.epoch,
+        topics: [{ name: TOPIC, partitions }],
       },
       errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     })

@@ -47,8 +47,12 @@ export class QueueWorkload implements Workload, QueueView {
     this.#partitions = chance.between(1, PARTITIONS_MAX)
     const zeros = (): number[] => Array.from({ length: PARTITIONS_MAX }, () => 0)
     this.history = {
-      ...{ settings, jobs: [], deliveries: [], deadLetters: new Set() },
-      ...{ lostFetches: zeros(), trimmedBelow: zeros() },
+      settings,
+      jobs: [],
+      deliveries: [],
+      deadLetters: new Set(),
+      lostFetches: zeros(),
+      trimmedBelow: zeros(),
     }
     this.staleLeader = new StaleLeader(world, this.history)
     const policy = settings.isCompacted ? { 'cleanup.policy': 'compact' } : {}
@@ -149,7 +153,9 @@ export class QueueWorkload implements Workload, QueueView {
     const jobs = this.#makeJobs(client, partition, 'commit')
     const place = { topic: QUEUE, partition }
     const { outcome, response } = await client.call(produce, {
-      ...{ to: place, version: 9, body: produceBody(place, builderOf(client, jobs).build()) },
+      to: place,
+      version: 9,
+      body: produceBody(place, builderOf(client, jobs).build()),
       errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
     })
     if (outcome !== 'NONE') return false
@@ -215,7 +221,8 @@ export class QueueWorkload implements Workload, QueueView {
 /** -1 where it is not known. */
 async function startOffsetOf(client: Client, partition: number): Promise<number> {
   const { response } = await client.call(describeShareGroupOffsets, {
-    ...{ to: { group: SHARE_GROUP }, version: 1 },
+    to: { group: SHARE_GROUP },
+    version: 1,
     body: { groups: [{ groupId: SHARE_GROUP, topics: [{ topicName: QUEUE, partitions: [partition] }] }] },
     errorOf: ({ groups }) => groups[0]!.errorCode,
   })
@@ -235,7 +242,8 @@ async function setConfigs(
   for (const { id } of rig.nodes) {
     for (;;) {
       const { outcome, isRetriable, response } = await client.call(incrementalAlterConfigs, {
-        ...{ to: id, version: 1 },
+        to: id,
+        version: 1,
         body: { resources: [{ resourceType, resourceName, configs }], validateOnly: false },
         errorOf: ({ responses }) => responses[0]!.errorCode,
       })

@@ -82,8 +82,11 @@ export class ShareMember {
         isRetriable: mayPass,
         response,
       } = await client.call(shareGroupHeartbeat, {
-        ...{ to: { group: SHARE_GROUP }, version: 1, errorOf, lane },
-        body: { ...{ ...this.#identity, memberEpoch: isLast ? -1 : this.#epoch }, subscribedTopicNames },
+        to: { group: SHARE_GROUP },
+        version: 1,
+        errorOf,
+        lane,
+        body: { ...this.#identity, memberEpoch: isLast ? -1 : this.#epoch, subscribedTopicNames },
       })
       if (isLast) return
       this.#hasFailed = outcome !== 'NONE'
@@ -161,8 +164,12 @@ export class ShareMember {
       lane: this.#lane,
       moment: held.length > 0 ? 'acknowledge' : 'acquire',
       body: {
-        ...{ ...this.#identity, shareSessionEpoch: session.epoch, maxWaitMs: chance.pick([0, 60]) },
-        ...{ minBytes: 1, maxRecords: chance.pick([1, 4, 50]), batchSize: chance.pick([1, 50]) },
+        ...this.#identity,
+        shareSessionEpoch: session.epoch,
+        maxWaitMs: chance.pick([0, 60]),
+        minBytes: 1,
+        maxRecords: chance.pick([1, 4, 50]),
+        batchSize: chance.pick([1, 50]),
         shareAcquireMode: chance.below(2),
         topics: [{ topicId, partitions: named.map((partition) => batchesOf(held, partition, typeOf)) }],
         forgottenTopicsData: forgotten.length === 0 ? [] : [{ topicId, partitions: forgotten }],
@@ -225,7 +232,10 @@ export class ShareMember {
     const partitions = [...new Set(held.map(({ partition }) => partition))].map((one) => batchesOf(held, one, type))
     const topics = partitions.length === 0 ? [] : [{ topicId: this.#topicId, partitions }]
     const reply = await this.#client.call(shareAcknowledge, {
-      ...{ to: session.nodeId, version: 2, errorOf, moment: 'acknowledge' },
+      to: session.nodeId,
+      version: 2,
+      errorOf,
+      moment: 'acknowledge',
       lane: this.#lane,
       body: { ...this.#identity, ...request, topics },
     })

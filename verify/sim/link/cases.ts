@@ -378,7 +378,10 @@ test('a group that the user may not describe is reported, and holds back only th
   await write(1)
   for (const group of ['g', 'hidden']) await settle(commitAt(from, group, A, 1))
   const deny = {
-    ...{ resourceType: AclResource.group, resourceName: 'hidden', principal: 'User:*', host: '*' },
+    resourceType: AclResource.group,
+    resourceName: 'hidden',
+    principal: 'User:*',
+    host: '*',
     patternType: PatternType.literal,
     operation: AclOperation.describe,
     permission: Permission.deny,

@@ -32,8 +32,17 @@ export async function runLinkSeed({ seed, log, bug, nodes, without }: SeedOption
   undo?.()
   const { problems, story, coverage, starts, acknowledged, processes: operations } = world
   return {
-    ...{ seed, planned, problems, story, coverage, starts, acknowledged, operations },
-    ...{ faults: planned.length, traceHash: simulation.traceHash, virtualMs: simulation.nowMs },
+    seed,
+    planned,
+    problems,
+    story,
+    coverage,
+    starts,
+    acknowledged,
+    operations,
+    faults: planned.length,
+    traceHash: simulation.traceHash,
+    virtualMs: simulation.nowMs,
   }
 }
 

@@ -41,14 +41,16 @@ export class LinkWorld {
   readonly problems: Problem[] = []
   readonly story: string[] = []
   readonly coverage = {
-    ...{ 'links killed': 0, 'promotions killed': 0, 'promotions refused': 0, 'promotions resumed': 0 },
-    ...{
-      'transactions aborted by failover': 0,
-      'offsets missed': 0,
-      'partitions stopped': 0,
-      'records compared': 0,
-      'offsets compacted': 0,
-    },
+    'links killed': 0,
+    'promotions killed': 0,
+    'promotions refused': 0,
+    'promotions resumed': 0,
+
+    'transactions aborted by failover': 0,
+    'offsets missed': 0,
+    'partitions stopped': 0,
+    'records compared': 0,
+    'offsets compacted': 0,
   }
   starts = 0
   processes = 0

@@ -54,7 +54,9 @@ async function keepWriting(client: Client, progress: { writtenMs: number }, isOv
   while (!isOver()) {
     const records = builderOf(client, [{ key: '', token: 'probe' }]).build()
     const { outcome } = await client.call(produce, {
-      ...{ to: PROBE, version: 9, body: produceBody(PROBE, records) },
+      to: PROBE,
+      version: 9,
+      body: produceBody(PROBE, records),
       errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
     })
     if (outcome === 'NONE') progress.writtenMs = client.world.nowMs

@@ -124,8 +124,16 @@ export class QuorumWatch implements ReplicaWatch {
     if (before?.group === group) return before
     const { end, commit, voters } = group.raft
     const replica: ReplicaFacts = {
-      ...{ held: NOTHING, logStart: 0, acks: new Map(), votes: new Map(), ...before },
-      ...{ node, group, end, commit, voters: undefined },
+      held: NOTHING,
+      logStart: 0,
+      acks: new Map(),
+      votes: new Map(),
+      ...before,
+      node,
+      group,
+      end,
+      commit,
+      voters: undefined,
     }
     replicas.set(node, replica)
     if (end.offset === 0 && (history.hasChanged || !isMember(voters.sets, node))) {

@@ -59,8 +59,10 @@ export async function setRetention(target: Target, chance: Prng): Promise<void> 
 /** None of these changes allows a record to be deleted. */
 export async function setTiering(target: Target, chance: Prng): Promise<void> {
   const suspended = {
-    ...{ 'remote.storage.enable': 'true', 'remote.log.copy.disable': 'true' },
-    ...{ 'local.retention.ms': '-2', 'local.retention.bytes': '-2' },
+    'remote.storage.enable': 'true',
+    'remote.log.copy.disable': 'true',
+    'local.retention.ms': '-2',
+    'local.retention.bytes': '-2',
   }
   const uploading = { ...tieredConfigs(chance), 'remote.log.copy.disable': 'false' }
   await alter(target, chance.chance(0.3) ? suspended : uploading)
@@ -68,7 +70,7 @@ export async function setTiering(target: Target, chance: Prng): Promise<void> {
 
 /** A staging copy or a drill: nothing that is done to the clone may harm the original. */
 export async function runClone({ world, site, topic }: Target, chance: Prng): Promise<void> {
-  const clone = world.addSite({ ...site.options, ...{ name: 'clone', hostPrefix: 'clone', mayRefuse: true } })
+  const clone = world.addSite({ ...site.options, name: 'clone', hostPrefix: 'clone', mayRefuse: true })
   const level = chance.pick(['files', 'blocks'] as const)
   clone.copyDisksOf(site, level)
   const hadLease = leaseMarkers(world, site).length > 0

@@ -95,7 +95,12 @@ export class BackupJob {
         return env.outgoingHttp.send(request)
       }
       const run = new BackupRun({
-        ...{ env, cluster, isNewBase, keep, name: BACKUP_NAME, renewMs: Infinity },
+        env,
+        cluster,
+        isNewBase,
+        keep,
+        name: BACKUP_NAME,
+        renewMs: Infinity,
         store: world.store.storeOf({ ...env, outgoingHttp: { send } }, backupStoreOptions(world)),
         metadata: metadataSourceOf(site.cluster),
         metrics: new Metrics(),

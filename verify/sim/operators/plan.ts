@@ -102,8 +102,13 @@ export const FAULT_MS_MAX = 4_000
 export const SCENARIO_AT_MS = 5_000
 /** Slower than in the cluster simulation: most of what a seed costs is requests to the store. */
 export const TIER_PACE: TierPace = {
-  ...{ lookMs: 500, restMs: 1_000, outageMs: 1_000, deletionMs: 2_000 },
-  ...{ startMs: 1_000, cleanMs: 1_000, orphansMs: 4_000 },
+  lookMs: 500,
+  restMs: 1_000,
+  outageMs: 1_000,
+  deletionMs: 2_000,
+  startMs: 1_000,
+  cleanMs: 1_000,
+  orphansMs: 4_000,
 }
 const DAY_MS = 24 * 3_600_000
 

@@ -35,8 +35,13 @@ export async function runOperatorSeed(options: SeedOptions): Promise<SeedResult>
   }
   for (const one of undo.toReversed()) one?.()
   return {
-    ...{ seed, planned, problems: world.problems, story: world.story },
-    ...{ operations: world.commands, acknowledged: world.acknowledged, faults: planned.length },
+    seed,
+    planned,
+    problems: world.problems,
+    story: world.story,
+    operations: world.commands,
+    acknowledged: world.acknowledged,
+    faults: planned.length,
     starts: world.sites.reduce((sum, { starts }) => sum + starts, 0),
     traceHash: simulation.traceHash,
     virtualMs: simulation.nowMs,
@@ -48,7 +53,7 @@ async function play(world: OperatorWorld, steps: readonly Step[]): Promise<void>
   world.note(`scenario ${plan.scenario}, ${plan.nodes} nodes, ${plan.targetNodes} in the target`)
   const rangeAs200 = plan.rangesWith200 ? 1 : 0
   store.faults.rangeAs200 = rangeAs200
-  const primary = world.addSite({ ...{ name: 'primary', hostPrefix: 'primary', nodes: plan.nodes, retentionMs: -1 } })
+  const primary = world.addSite({ name: 'primary', hostPrefix: 'primary', nodes: plan.nodes, retentionMs: -1 })
   primary.supervise()
   const created = Promise.all(plan.topics.map((topic) => addTopic(world, primary, topic)))
   if (!(await stage(world, 'the setup', created))) return

@@ -47,7 +47,9 @@ export class Site {
     this.options = options
     this.#world = world
     this.cluster = SimCluster.off({
-      ...{ simulation, hostPrefix, nodes },
+      simulation,
+      hostPrefix,
+      nodes,
       bounds: { storage: plan.storage, tiering: plan.tiering.bounds },
       config: {
         ...bucketConfig(plan.tiering),

@@ -29,7 +29,9 @@ const TIMEOUT_MS = 1_200
 const UNKNOWN = { kind: 'unknown' } as const
 const ASKER: Asker = {
   principal: { type: 'User', name: 'ANONYMOUS' },
-  ...{ clientHost: '127.0.0.1', listener: 'HTTP', via: 'http' },
+  clientHost: '127.0.0.1',
+  listener: 'HTTP',
+  via: 'http',
 }
 
 export class RegistryEndpoints {

@@ -14,7 +14,8 @@ import type { SchemaLedger } from './ledger.ts'
 import type { SharedSubject } from './shared-subject.ts'
 
 export const VALIDATED_TOPIC = {
-  ...{ name: 'events', partitions: 1 },
+  name: 'events',
+  partitions: 1,
   configs: { 'confluent.value.schema.validation': 'true' },
 }
 const PLACE = { topic: VALIDATED_TOPIC.name, partition: 0 }
@@ -49,7 +50,9 @@ export class ValidatedProducer {
     const { ids } = this.#subject
     if (ids.length === 0) return
     const { producerId, producerEpoch } = (this.#identity ??= await client.insist(initProducerId, {
-      ...{ to: PLACE, version: 4, body: { transactionalId: null, transactionTimeoutMs: 0 } },
+      to: PLACE,
+      version: 4,
+      body: { transactionalId: null, transactionTimeoutMs: 0 },
       errorOf: ({ errorCode }) => errorCode,
     }))
     // A partition accepts any first sequence number, so the producer's first batch goes alone.
@@ -108,7 +111,10 @@ function batchOf({ env }: Client, key: string, id: number, options: BatchOptions
 
 async function send(client: Client, batch: Uint8Array) {
   const reply = await client.call(produce, {
-    ...{ to: PLACE, version: 9, moment: 'produce', mayDelay: true },
+    to: PLACE,
+    version: 9,
+    moment: 'produce',
+    mayDelay: true,
     body: { ...produceBody(PLACE, batch), timeoutMs: 200 },
     errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
   })

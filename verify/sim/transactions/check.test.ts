@@ -6,7 +6,11 @@ import { checkTransactions } from './check.ts'
 import { emptyHistory, type History, type Read, type Transaction } from './history.ts'
 
 const batch = (offset: number, producerId: number, what: string): Batch => ({
-  ...{ offset, nextOffset: offset + 1, producerId, producerEpoch: 0, isTransactional: true },
+  offset,
+  nextOffset: offset + 1,
+  producerId,
+  producerEpoch: 0,
+  isTransactional: true,
   ...(what === 'commit' || what === 'abort'
     ? { entries: [], marker: { outcome: what, coordinatorEpoch: 1 } }
     : { entries: [{ offset, key: 'k', token: what }] }),
@@ -15,8 +19,16 @@ const batch = (offset: number, producerId: number, what: string): Batch => ({
 /** `a` commits an input, `b` turns it into an output and a row, and `c` is aborted. */
 function sound() {
   const txn = (id: string, producerId: number, outcome: 'commit' | 'abort'): Transaction => ({
-    ...{ id, transactionalId: id, version: 2, producerId, producerEpoch: 0, input: id === 'b' ? 'in' : '' },
-    ...{ writes: [], reads: [], asked: { outcome, atMs: 10 }, told: { result: 'done', atMs: 20 } },
+    id,
+    transactionalId: id,
+    version: 2,
+    producerId,
+    producerEpoch: 0,
+    input: id === 'b' ? 'in' : '',
+    writes: [],
+    reads: [],
+    asked: { outcome, atMs: 10 },
+    told: { result: 'done', atMs: 20 },
   })
   const [a, b, c] = [txn('a', 1, 'commit'), txn('b', 2, 'commit'), txn('c', 3, 'abort')]
   a.writes.push({ partition: 'in', key: 'k', token: 'a0', offset: 0 })
@@ -29,8 +41,14 @@ function sound() {
   const output = [batch(0, 2, 'b0'), batch(1, 2, 'commit')]
   const history: History = emptyHistory()
   const read: Read = {
-    ...{ partition: 'in', reader: 'r', from: 0, nextOffset: 4, entries: input[0]!.entries },
-    ...{ lastStableOffset: 4, highWatermark: 4, atMs: 30 },
+    partition: 'in',
+    reader: 'r',
+    from: 0,
+    nextOffset: 4,
+    entries: input[0]!.entries,
+    lastStableOffset: 4,
+    highWatermark: 4,
+    atMs: 30,
   }
   const offset = { partition: 'in', offset: 4, transaction: 'b', requireStable: true, sentMs: 30 }
   history.transactions.push(a, b, c)

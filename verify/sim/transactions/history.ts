@@ -85,6 +85,11 @@ export interface History {
 }
 
 export const emptyHistory = (): History => ({
-  ...{ transactions: [], grants: [], reads: [], stableOffsets: [], offsets: [] },
-  ...{ logs: new Map(), tables: new Map() },
+  transactions: [],
+  grants: [],
+  reads: [],
+  stableOffsets: [],
+  offsets: [],
+  logs: new Map(),
+  tables: new Map(),
 })

@@ -15,7 +15,9 @@ export async function runImporter(client: Client, history: History): Promise<voi
   const { world, chance } = client
   while (world.isFaulty) {
     const producer = new TransactionalProducer(client.cluster, {
-      ...{ transactionalId: TRANSACTIONAL_ID, transactionTimeoutMs: TIMEOUT_MS, timeoutMs: 1_500 },
+      transactionalId: TRANSACTIONAL_ID,
+      transactionTimeoutMs: TIMEOUT_MS,
+      timeoutMs: 1_500,
       // Version 2 may not be active yet while the cluster is upgraded.
       ...(chance.chance(0.5) ? { protocol: 1 } : {}),
       producer: { lingerMs: 0, requestTimeoutMs: 500, deliveryTimeoutMs: 1_500 },
@@ -36,8 +38,13 @@ async function transact(client: Client, history: History, producer: Transactiona
   const { world, chance } = client
   await producer.begin()
   const txn: Transaction = {
-    ...{ id: `${client.name}/${history.transactions.length}`, transactionalId: TRANSACTIONAL_ID },
-    ...{ version: producer.protocol, ...producer.identity!, input: '', writes: [], reads: [] },
+    id: `${client.name}/${history.transactions.length}`,
+    transactionalId: TRANSACTIONAL_ID,
+    version: producer.protocol,
+    ...producer.identity!,
+    input: '',
+    writes: [],
+    reads: [],
   }
   history.transactions.push(txn)
   for (const place of INPUTS) {

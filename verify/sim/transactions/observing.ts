@@ -26,8 +26,14 @@ export async function readCommitted(
   if (typeof fetched !== 'object') return fetched
   const { entries, nextOffset, lastStableOffset, highWatermark } = fetched
   history.reads.push({
-    ...{ partition: nameOf(place), reader: client.name, atMs: client.world.nowMs },
-    ...{ from, entries, nextOffset, lastStableOffset, highWatermark },
+    partition: nameOf(place),
+    reader: client.name,
+    atMs: client.world.nowMs,
+    from,
+    entries,
+    nextOffset,
+    lastStableOffset,
+    highWatermark,
   })
   return fetched
 }
@@ -44,7 +50,9 @@ export async function readOffset(client: Client, place: Place, requireStable: bo
   const sentMs = client.world.nowMs
   const topics = [{ name: place.topic, partitionIndexes: [place.partition] }]
   const response = await client.insist(offsetFetch, {
-    ...{ to: { group: GROUP }, version: 7, body: { groupId: GROUP, topics, requireStable } },
+    to: { group: GROUP },
+    version: 7,
+    body: { groupId: GROUP, topics, requireStable },
     errorOf: (answer) => answer.errorCode || answer.topics[0]!.partitions[0]!.errorCode,
   })
   const { committedOffset: offset, metadata } = response.topics[0]!.partitions[0]!

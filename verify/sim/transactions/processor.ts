@@ -98,9 +98,13 @@ class Instance {
     const processor = this.#processor
     const beganMs = world.nowMs
     const txn: Transaction = {
-      ...{ id: `${client.name}/${this.#serial++}`, transactionalId: processor.transactionalId },
-      ...{ version: this.#version, ...this.#producer.identity },
-      ...{ input: nameOf(processor.options.input), writes: [], reads: [] },
+      id: `${client.name}/${this.#serial++}`,
+      transactionalId: processor.transactionalId,
+      version: this.#version,
+      ...this.#producer.identity,
+      input: nameOf(processor.options.input),
+      writes: [],
+      reads: [],
     }
     processor.history.transactions.push(txn)
     client.note(`begins ${txn.id}: v${txn.version}, producer ${txn.producerId}, epoch ${txn.producerEpoch}`)

@@ -68,7 +68,9 @@ export class Client {
     this.chance = world.simulation.chance.split(`client ${name}`)
     this.cluster = new Cluster(this.env, {
       bootstrap: world.rig.machines.map(({ id }) => addressOf(id)),
-      ...{ clientId: name, requestTimeoutMs: REQUEST_TIMEOUT_MS, connectTimeoutMs: 200 },
+      clientId: name,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      connectTimeoutMs: 200,
     })
   }
 

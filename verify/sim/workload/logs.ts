@@ -38,7 +38,8 @@ export class LogCopy {
     this.trimmedBelow = offset
     const { topic: name, partition: partitionIndex } = this.place
     const { outcome } = await client.call(deleteRecords, {
-      ...{ to: this.place, version: 2 },
+      to: this.place,
+      version: 2,
       body: { topics: [{ name, partitions: [{ partitionIndex, offset }] }], timeoutMs: 500 },
       errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     })

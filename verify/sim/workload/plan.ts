@@ -66,8 +66,14 @@ export function planWorkload(chance: Prng, options: SeedOptions, needs: Workload
     builds,
     release,
     upgradeDelayMs: builds && chance.pick([0, 300]),
-    ...{ durationMs: TIMELINE_MS, segmentBytes: 4096, stopWaitMs: 0, victim: undefined },
-    ...{ encryption: 'accepted', moves: false, lastLoss: false, lastCut: chance.chance(0.3) },
+    durationMs: TIMELINE_MS,
+    segmentBytes: 4096,
+    stopWaitMs: 0,
+    victim: undefined,
+    encryption: 'accepted',
+    moves: false,
+    lastLoss: false,
+    lastCut: chance.chance(0.3),
     syncSlowness: base.syncSlowness.map((slowness) => Math.min(slowness, 20)),
     storage: {
       ...base.storage,
@@ -116,8 +122,11 @@ function planFaults(
     only ?? (nodes === 1 ? OF_ONE_NODE : [...OF_ONE_NODE, ...OF_A_CLUSTER, 'drain', 'drain', 'drain'])
   const atMs = (): number => chance.between(150, TIMELINE_MS - 400)
   const aimed = Array.from({ length: chance.between(2, 5) }, (_, i) => ({
-    ...{ index: AIMED_FROM + i, name: chance.pick(names), atMs: atMs() },
-    ...{ moment: chance.pick(moments), lagMs: chance.float() * chance.pick([1, 4, 12]) },
+    index: AIMED_FROM + i,
+    name: chance.pick(names),
+    atMs: atMs(),
+    moment: chance.pick(moments),
+    lagMs: chance.float() * chance.pick([1, 4, 12]),
   }))
   const unaimed: readonly SomeFaultName[] = nodes === 1 ? ['crash-loop'] : UNAIMED
   const faults = [

@@ -54,7 +54,9 @@ export class TransactionalProducer {
   async takeEpoch(): Promise<boolean> {
     const { transactionalId, timeoutMs: transactionTimeoutMs, version } = this.#options
     const { outcome, response } = await this.#retry(initProducerId, {
-      ...{ to: { transactionalId }, version: version === 2 ? 5 : 4, moment: 'init' },
+      to: { transactionalId },
+      version: version === 2 ? 5 : 4,
+      moment: 'init',
       body: { transactionalId, transactionTimeoutMs, ...this.#identity },
       errorOf: ({ errorCode }) => errorCode,
     })
@@ -84,7 +86,9 @@ export class TransactionalProducer {
     const common = { transactionalId, groupId: group, ...this.#identity }
     if (version === 1) {
       const added = await this.#retry(addOffsetsToTxn, {
-        ...{ to: { transactionalId }, version: 3, body: common },
+        to: { transactionalId },
+        version: 3,
+        body: common,
         errorOf: ({ errorCode }) => errorCode,
       })
       if (added.outcome !== 'NONE') return false
@@ -92,7 +96,9 @@ export class TransactionalProducer {
     }
     const partitions = [{ partitionIndex: place.partition, committedOffset: offset, committedMetadata: metadata }]
     const { outcome, wasUnanswered } = await this.#retry(txnOffsetCommit, {
-      ...{ to: { group }, version: version === 2 ? 5 : 3, moment: 'offsets' },
+      to: { group },
+      version: version === 2 ? 5 : 3,
+      moment: 'offsets',
       body: { ...common, memberId: '', topics: [{ name: place.topic, partitions }] },
       errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     })
@@ -107,7 +113,9 @@ export class TransactionalProducer {
       return 'failed'
     }
     const { outcome, response, wasUnanswered } = await this.#retry(endTxn, {
-      ...{ to: { transactionalId }, version: version === 2 ? 5 : 3, moment: 'end' },
+      to: { transactionalId },
+      version: version === 2 ? 5 : 3,
+      moment: 'end',
       body: { transactionalId, ...this.#identity, committed },
       errorOf: ({ errorCode }) => errorCode,
     })
@@ -135,7 +143,9 @@ export class TransactionalProducer {
     const { transactionalId, version } = this.#options
     if (version === 2 || this.#added.has(nameOf(place))) return true
     const { outcome } = await this.#retry(addPartitionsToTxn, {
-      ...{ to: { transactionalId }, version: 3, moment: 'add' },
+      to: { transactionalId },
+      version: 3,
+      moment: 'add',
       body: {
         v3AndBelowTransactionalId: transactionalId,
         v3AndBelowProducerId: this.#identity.producerId,
@@ -158,7 +168,10 @@ export class TransactionalProducer {
     const records = builderOf(client, batch.writes).build({ producer, transactional: true })
     for (;;) {
       const { outcome, isRetriable, response } = await client.call(produce, {
-        ...{ to: place, version: version === 2 ? 12 : 9, moment: 'produce', mayDelay: true },
+        to: place,
+        version: version === 2 ? 12 : 9,
+        moment: 'produce',
+        mayDelay: true,
         body: { transactionalId, ...produceBody(place, records) },
         errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
       })

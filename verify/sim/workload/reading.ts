@@ -75,9 +75,12 @@ export async function fetchOnce(
 ): Promise<Fetched | 'trimmed' | undefined> {
   const partitions = [{ partition: place.partition, fetchOffset: from, partitionMaxBytes: maxBytes }]
   const { outcome, isRetriable, response } = await client.call(fetch, {
-    ...{ to: place, version: 12 },
+    to: place,
+    version: 12,
     body: {
-      ...{ maxWaitMs, minBytes: 1, isolationLevel: isolation === 'committed' ? 1 : 0 },
+      maxWaitMs,
+      minBytes: 1,
+      isolationLevel: isolation === 'committed' ? 1 : 0,
       topics: [{ topic: place.topic, partitions }],
     },
     errorOf: ({ errorCode, responses }) => errorCode || responses[0]!.partitions[0]!.errorCode,
@@ -114,11 +117,9 @@ function withoutAborted(
 export async function offsetOf(client: Client, place: Place, which: 'start' | 'stable' | 'end'): Promise<number> {
   const partitions = [{ partitionIndex: place.partition, timestamp: which === 'start' ? -2 : -1 }]
   const { topics } = await client.insist(listOffsets, {
-    ...{ to: place, version: 6 },
-    body: {
-      ...{ replicaId: -1, isolationLevel: which === 'stable' ? 1 : 0 },
-      topics: [{ name: place.topic, partitions }],
-    },
+    to: place,
+    version: 6,
+    body: { replicaId: -1, isolationLevel: which === 'stable' ? 1 : 0, topics: [{ name: place.topic, partitions }] },
     errorOf: (response) => response.topics[0]!.partitions[0]!.errorCode,
   })
   return topics[0]!.partitions[0]!.offset

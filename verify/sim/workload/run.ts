@@ -59,8 +59,13 @@ export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Pro
   for (const one of undo.toReversed()) one?.()
   const { machines, faults } = world.rig
   return {
-    ...{ seed, problems: world.problems, coverage: world.coverage, virtualMs: simulation.nowMs },
-    ...{ operations: world.requests, acknowledged: world.acknowledged, faults: faults.struck.length },
+    seed,
+    problems: world.problems,
+    coverage: world.coverage,
+    virtualMs: simulation.nowMs,
+    operations: world.requests,
+    acknowledged: world.acknowledged,
+    faults: faults.struck.length,
     planned: [...plan.faults, ...plan.aimed],
     story: [...world.story, ...faults.struck.map((fault) => `fault: ${fault}`)],
     starts: machines.reduce((sum, { starts }) => sum + starts, 0),

@@ -40,7 +40,12 @@ export class WorkloadWorld {
     const report = (problem: Problem): void => this.report(problem)
     this.invariants = new Invariants(report)
     this.rig = buildRig({
-      ...{ simulation, plan, products, wrap, report, invariants: this.invariants },
+      simulation,
+      plan,
+      products,
+      wrap,
+      report,
+      invariants: this.invariants,
       clients: () => [...this.#exposed.keys()],
       crashClient: (name) => this.crash(name),
     })

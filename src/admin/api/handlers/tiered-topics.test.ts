@@ -28,8 +28,11 @@ before(async () => {
   kafka = new Cluster(env, { bootstrap: [address] })
   const notAsked = (): never => assert.fail('the test asks for other nodes')
   const admin = new NodeClusterAdmin({
-    ...{ nodeId: 1, timers: env.timers, metadata: controller },
-    ...{ cluster: broker.cluster, partitions: broker.partitions },
+    nodeId: 1,
+    timers: env.timers,
+    metadata: controller,
+    cluster: broker.cluster,
+    partitions: broker.partitions,
     controllerEpoch: () => 1,
     facts: notAsked,
     moves: { transfer: notAsked, setDraining: notAsked },

@@ -9,9 +9,18 @@ import { AclOperation, AclResource } from '../../../security/rights.ts'
 import { accessRig } from '../../testing/access-rig.ts'
 
 const CREATE = {
-  ...{ action: link.LinkAction.create, topicId: ZERO_UUID, generation: 0, sequence: 0 },
-  ...{ sourceClusterId: 'other', sourceTopicId: ZERO_UUID, leaseMs: 0, lagMs: -1 },
-  ...{ partitionCount: 1, replicationFactor: 1, configs: [], partitions: [] },
+  action: link.LinkAction.create,
+  topicId: ZERO_UUID,
+  generation: 0,
+  sequence: 0,
+  sourceClusterId: 'other',
+  sourceTopicId: ZERO_UUID,
+  leaseMs: 0,
+  lagMs: -1,
+  partitionCount: 1,
+  replicationFactor: 1,
+  configs: [],
+  partitions: [],
 }
 
 test('the link APIs check their ACLs, and never touch a topic that is not linked', async (t) => {

@@ -118,7 +118,15 @@ function withState(figures: SharePartitionFigures): DescribedPartition {
   const { partition, startOffset, leaderEpoch, lag, inFlight, redelivered, deadLettered, archived, deadLetterError } =
     figures
   return {
-    ...{ partitionIndex: partition, startOffset, leaderEpoch, lag, errorCode: ErrorCode.NONE },
-    ...{ inFlight, redelivered, deadLettered, archived, deadLetterError },
+    partitionIndex: partition,
+    startOffset,
+    leaderEpoch,
+    lag,
+    errorCode: ErrorCode.NONE,
+    inFlight,
+    redelivered,
+    deadLettered,
+    archived,
+    deadLetterError,
   }
 }

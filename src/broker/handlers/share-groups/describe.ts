@@ -60,6 +60,11 @@ export class ShareGroupDescribeHandler implements ApiHandler<Request, Response> 
 function undescribed(groupId: string, error: GroupError): DescribedShareGroup {
   return {
     ...errorFieldsOf(error),
-    ...{ groupId, groupState: '', groupEpoch: 0, assignmentEpoch: 0, assignorName: '', members: [] },
+    groupId,
+    groupState: '',
+    groupEpoch: 0,
+    assignmentEpoch: 0,
+    assignorName: '',
+    members: [],
   }
 }

@@ -65,7 +65,13 @@ export class DescribeTransactionsHandler implements ApiHandler<Request, Response
 
 function refused(transactionalId: string, errorCode: ErrorCode): Described {
   return {
-    ...{ errorCode, transactionalId, transactionState: '', topics: [] },
-    ...{ transactionTimeoutMs: 0, transactionStartTimeMs: -1, producerId: -1, producerEpoch: -1 },
+    errorCode,
+    transactionalId,
+    transactionState: '',
+    topics: [],
+    transactionTimeoutMs: 0,
+    transactionStartTimeMs: -1,
+    producerId: -1,
+    producerEpoch: -1,
   }
 }

@@ -52,7 +52,11 @@ export class MovingCluster {
     const levels = this.#levels
     this.controller = await this.settle(
       Controller.open({
-        ...{ log: this.#log, nodeId: asNodeId(1), env: this.#ports, staticConfigs: this.#configs, levels },
+        log: this.#log,
+        nodeId: asNodeId(1),
+        env: this.#ports,
+        staticConfigs: this.#configs,
+        levels,
         isUp: (node) => !this.down.has(node),
         buildOf: (node) => (this.down.has(node) ? undefined : { levels, version: null }),
       }),

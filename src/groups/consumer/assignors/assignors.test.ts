@@ -36,7 +36,8 @@ function changed(random: Random, before: readonly AssignableMember[], isMixed: b
   return [...'abcdefgh']
     .filter(() => random() < 0.7)
     .map((memberId) => ({
-      ...{ memberId, instanceId: null },
+      memberId,
+      instanceId: null,
       topics: isMixed ? new Set(topics.filter(() => random() < 0.5)) : all,
       target: before.find((member) => member.memberId === memberId)?.target ?? [],
     }))

@@ -49,8 +49,14 @@ export class ShareStateDouble implements ShareStatePort {
   readonly summarize: ShareStatePort['summarize'] = (_, partitions) =>
     Promise.resolve(
       partitions.map((one) => ({
-        ...{ ...one, errorCode: ErrorCode.NONE, errorMessage: null, leaderEpoch: -1 },
-        ...{ deliveryCompleteCount: -1, stateEpoch: -1, startOffset: -1, createTimestamp: -1 },
+        ...one,
+        errorCode: ErrorCode.NONE,
+        errorMessage: null,
+        leaderEpoch: -1,
+        deliveryCompleteCount: -1,
+        stateEpoch: -1,
+        startOffset: -1,
+        createTimestamp: -1,
         ...this.states.get(keyOf(one)),
       })),
     )
