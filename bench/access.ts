@@ -1,10 +1,10 @@
 // What a decision costs where there are many access rules: processor time of one, for rules of several shapes.
 //   node bench/access.ts [--rules 10000]
 
-import { type AccessRule, PatternType, Permission } from '../src/security/access-rule.ts'
-import { AccessRules } from '../src/security/access-rules.ts'
+import { type AccessRule, PatternType, Permission } from '../src/security/acl-binding.ts'
+import { AccessRules } from '../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../src/security/rights.ts'
-import { RuleAuthorizer } from '../src/security/rule-authorizer.ts'
+import { RuleAuthorizer } from '../src/security/acl-authorizer.ts'
 import { commandLine } from '../tools/command-line.ts'
 import { machineLine } from './machine.ts'
 

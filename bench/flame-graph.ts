@@ -39,7 +39,7 @@ const ROOMS = [
   ['env', '#868e96'],
   ['storage', '#f08c00'],
   ['raft', '#ae3ec9'],
-  ['cluster', '#e599f7'],
+  ['peers', '#e599f7'],
   ['replication', '#cc5de8'],
   ['partition', '#2f9e44'],
   ['broker', '#1c7ed6'],
@@ -113,7 +113,7 @@ function gather({ nodes, samples, timeDeltas }: CpuProfile, fromUs: number) {
 function roomOf(functionName: string, url: string): string {
   if (functionName === '(garbage collector)') return 'garbage collector'
   if (url === '' || url.startsWith('node:')) return 'node'
-  const room = /\/src\/(\w+)\//.exec(url)?.[1] ?? 'others'
+  const room = /\/src\/([\w-]+)\//.exec(url)?.[1] ?? 'others'
   return ROOMS.some(([name]) => name === room) ? room : 'others'
 }
 

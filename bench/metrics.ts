@@ -6,9 +6,9 @@
 //        the longest turn of the event loop while a node with so many partitions is scraped
 //   both: [--port P] [--directory D]
 
-import { createTopic } from '../src/client/admin-topics.ts'
+import { createTopic } from '../src/client/admin/topics.ts'
 import { Coordinator } from '../src/client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../src/client/group-offsets.ts'
+import { commitOffsets, NO_MEMBER } from '../src/client/consumer/group-offsets.ts'
 import { commandLine } from '../tools/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { drive } from './clients/driver.ts'

@@ -3,8 +3,8 @@
 // Told is the processor time that the event loop spent in its longest turns, beside their time by the clock, which counts on an idle
 // machine only.
 
-import { alterConfig } from '../src/client/admin-configs.ts'
-import { atController, createTopic, deleteTopic, growTopic } from '../src/client/admin-topics.ts'
+import { alterConfig } from '../src/client/admin/configs.ts'
+import { atController, createTopic, deleteTopic, growTopic } from '../src/client/admin/topics.ts'
 import { createPartitions } from '../src/protocol/messages/create-partitions.ts'
 import { createTopics } from '../src/protocol/messages/create-topics.ts'
 import { deleteTopics } from '../src/protocol/messages/delete-topics.ts'

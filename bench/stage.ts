@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { createTopic } from '../src/client/admin-topics.ts'
+import { createTopic } from '../src/client/admin/topics.ts'
 import { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { addressesOf } from '../src/chaos/clients/addresses.ts'

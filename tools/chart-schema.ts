@@ -3,7 +3,7 @@
 
 import { encryptionConfigs } from '../src/base/config/encryption-configs.ts'
 import type { AnyConfigDefinition } from '../src/base/config/definition.ts'
-import { environmentName, settings } from '../src/cli/options.ts'
+import { environmentName, settings } from '../src/cli/options/options.ts'
 import { MEMBERS_MAX } from '../src/controller/members/member-image.ts'
 
 /** Settings that the chart gives by itself, and which value of it stands for them. */

@@ -6,7 +6,7 @@ import { groupConfigs } from '../src/base/config/group-configs.ts'
 import { GROUP_CONFIG_BOUNDS } from '../src/base/config/group-default-configs.ts'
 import { kafkaOnlyConfigs } from '../src/base/config/kafka-configs.ts'
 import { topicConfigs } from '../src/base/config/topic-configs.ts'
-import { processSettings, type Setting, settings } from '../src/cli/options.ts'
+import { processSettings, type Setting, settings } from '../src/cli/options/options.ts'
 import { boundsTable } from './docs-bounds.ts'
 import { markdownTable } from './markdown.ts'
 

@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
 import { resolveBrokerConfigs } from '../src/base/config/resolve.ts'
-import { settings } from '../src/cli/options.ts'
-import { STOP_MS_MAX } from '../src/cli/stopping.ts'
+import { settings } from '../src/cli/options/options.ts'
+import { STOP_MS_MAX } from '../src/cli/start/stopping.ts'
 import { dashboardText } from './dashboard.ts'
 
 const read = (path: string): string => readFileSync(join(import.meta.dirname, '..', path), 'utf8')

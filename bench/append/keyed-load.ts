@@ -2,7 +2,7 @@
 // partitions, and a consumer with one incremental fetch session per node. It does not retry, so any error ends the run.
 
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { throwIfError } from '../../src/client/client-error.ts'
 import { Cluster, type TopicInfo } from '../../src/client/cluster.ts'
 import type { BrokerConnection } from '../../src/client/connection.ts'

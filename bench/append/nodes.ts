@@ -2,8 +2,8 @@
 
 import { Socket } from 'node:net'
 import { GCProfiler, getHeapStatistics } from 'node:v8'
-import { FrameBuilder } from '../../src/cluster/transport/frame-builder.ts'
-import { SendQueue } from '../../src/cluster/transport/send-queue.ts'
+import { FrameBuilder } from '../../src/peers/transport/frame-builder.ts'
+import { SendQueue } from '../../src/peers/transport/send-queue.ts'
 import { tuneGarbageCollector } from '../../src/env/node/garbage-collector.ts'
 import { NodeTimers } from '../../src/env/node/node-clock.ts'
 import { DiskPool } from '../../src/env/node/pool.ts'

@@ -1,11 +1,11 @@
 // The same systems with what a network asks for that nobody trusts: clients encrypt, log in (SCRAM-SHA-512), and do what a rule allows.
 
 import path from 'node:path'
-import { addAccessRules } from '../../src/client/admin-access.ts'
-import { setPassword } from '../../src/client/admin-users.ts'
+import { addAccessRules } from '../../src/client/admin/acls.ts'
+import { setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { randomText } from '../../src/env/node/random-text.ts'
-import { ALL_OPERATIONS, PatternType, Permission, WILDCARD } from '../../src/security/access-rule.ts'
+import { ALL_OPERATIONS, PatternType, Permission, WILDCARD } from '../../src/security/acl-binding.ts'
 import { AclResource } from '../../src/security/rights.ts'
 import { NODE_FILE, SecureDirectory } from '../../src/cli/secure/secure-directory.ts'
 

@@ -43,7 +43,7 @@ export interface MetadataCopy {
   readonly clusterId: string
   /** Of the metadata log: everything below it is in here. */
   readonly offset: number
-  /** Snapshots (`controller/metadata-snapshot.ts`), which are made when they are asked for. */
+  /** Snapshots (`controller/metadata/metadata-snapshot.ts`), which are made when they are asked for. */
   readonly open: () => Uint8Array
   readonly secret: (() => Uint8Array) | undefined
   /** Topic ids (`deleted-topics.ts`). */

@@ -1,7 +1,7 @@
 // The ids of the topics whose deletion this node has applied since it started. The metadata keeps no trace of a deleted topic, so this is
 // a backup's only proof that a topic was deleted, and not lost in a rollback (`backup/base-contents.ts`).
 
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 
 const IDS_MAX = 10_000
 

@@ -3,7 +3,7 @@
 import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpResponse } from '../env/http.ts'
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
-import type { RegistryService } from '../registry/registry-service.ts'
+import type { RegistryService } from '../schema-registry/registry-service.ts'
 import { allowsOnCluster, type Asker, type Authorizer, quietly } from '../security/authorizer.ts'
 import { ANONYMOUS } from '../security/principal.ts'
 import { AclOperation } from '../security/rights.ts'

@@ -3,12 +3,12 @@
 
 import type { AdminError, AdminResult, TransferDone } from './cluster-admin.ts'
 import { asNodeId, type LogId, type NodeId } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata/metadata-image.ts'
 import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Leader, LogHost } from '../replicated/replicated-log.ts'
+import type { Leader, LogHost } from '../replicated-log/replicated-log.ts'
 import { MOVES_ALONE, type LeaderMoves } from './node-cluster-admin.ts'
 
 /** How long it may take until this node, too, has heard of the new leader. */

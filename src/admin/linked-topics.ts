@@ -3,7 +3,7 @@
 import { currentProblems, PROBLEM_KINDS, SEVERITIES, type SourceProblem } from '../base/link-report.ts'
 import { type LinkStatus, linkStatusOf } from '../base/link-status.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Clock } from '../env/env.ts'
 
 export class LinkedTopics {

@@ -21,9 +21,9 @@ import { minInSyncOf } from '../base/config/topic-configs.ts'
 import { hostPort } from '../base/hosts.ts'
 import type { ClusterView } from '../broker/cluster-view.ts'
 import type { Partitions } from '../broker/partitions.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { backupImage } from '../controller/backup-image.ts'
-import { encodeMetadataSnapshot } from '../controller/metadata-snapshot.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { backupImage } from '../controller/metadata/backup-image.ts'
+import { encodeMetadataSnapshot } from '../controller/metadata/metadata-snapshot.ts'
 import type { BuildOf } from '../controller/levels.ts'
 import {
   type BrokerImage,
@@ -31,7 +31,7 @@ import {
   logIdOf,
   type PartitionImage,
   type TopicImage,
-} from '../controller/metadata-image.ts'
+} from '../controller/metadata/metadata-image.ts'
 import { isLeaving } from '../controller/members/member-image.ts'
 import { machineNameOf } from '../controller/placement.ts'
 import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'

@@ -10,15 +10,20 @@ import type {
   PartitionName,
 } from './loss-admin.ts'
 import type { LogId, NodeId } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { logIdOf, METADATA_LOG_ID, METADATA_TOPIC } from '../controller/metadata/metadata-image.ts'
 import { type GroupMembership, holdersOf, membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Logger } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
-import { type AcceptedLoss, type Groups, judgementOf, type LossAcceptance } from '../replication/loss-acceptance.ts'
+import {
+  type AcceptedLoss,
+  type Groups,
+  judgementOf,
+  type LossAcceptance,
+} from '../replication/loss/loss-acceptance.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Judgement, KnownVoters } from '../replication/loss-verdicts.ts'
+import type { Judgement, KnownVoters } from '../replication/loss/loss-verdicts.ts'
 
 export interface LossAdminOptions {
   readonly log: Logger

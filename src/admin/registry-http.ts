@@ -1,8 +1,8 @@
 // The schema registry over HTTP: the same guard, authentication and quotas as the rest of the API, with Confluent's error bodies.
 
 import type { HttpRequest, HttpResponse, LargeBodies } from '../env/http.ts'
-import type { RegistryService } from '../registry/registry-service.ts'
-import { registryErrorResponse } from '../registry/rest/responses.ts'
+import type { RegistryService } from '../schema-registry/registry-service.ts'
+import { registryErrorResponse } from '../schema-registry/rest/responses.ts'
 import type { Asker } from '../security/authorizer.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { ApiError } from './errors.ts'

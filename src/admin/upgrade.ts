@@ -2,9 +2,9 @@
 
 import type { AdminErrorCode, AdminResult, UpgradeDone } from './cluster-admin.ts'
 import { LEVEL_FEATURE } from '../base/format-level.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { type BuildOf, levelObstacle, nextLevel, UpgradeType } from '../controller/levels.ts'
-import { levelOf } from '../controller/metadata-image.ts'
+import { levelOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 
 export async function upgradeCluster(

@@ -1,6 +1,6 @@
 // Reads all partitions of a cluster for a backup.
 
-import { placeKey } from '../client/fetch-session.ts'
+import { placeKey } from '../client/consumer/fetch-session.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import type { BackupProblem } from './backup-problems.ts'
 import type { TakenPiece } from './chunk-draft.ts'

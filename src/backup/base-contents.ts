@@ -1,9 +1,9 @@
 // What one base contains, and whether a newer base replaces it: it must be a later state of the same history, so that whatever it lacks
 // was deleted by retention, compaction or an operator, and not lost.
 
-import type { TopicImage } from '../controller/metadata-image.ts'
+import type { TopicImage } from '../controller/metadata/metadata-image.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import { placeKey } from '../client/fetch-session.ts'
+import { placeKey } from '../client/consumer/fetch-session.ts'
 import { baseOffsetAt, batchesIn, crcAt, nextOffsetAt } from '../records/batch-header.ts'
 import { isFillerAt } from '../records/filler.ts'
 import type { BeforeLoss, OpenBackup, PartitionPieces, PlacedPiece } from './open-backup.ts'

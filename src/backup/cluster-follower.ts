@@ -4,7 +4,7 @@ import type { Cluster, ClusterInfo, NodeInfo, TopicInfo } from '../client/cluste
 import type { Logger, Timer } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { placeKey } from '../client/fetch-session.ts'
+import { placeKey } from '../client/consumer/fetch-session.ts'
 import { type Followed, NodeReader, type ReaderHost } from './node-reader.ts'
 
 /** Until it is looked again who leads what nobody was known to lead. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { FetchedPlace } from '../client/fetch-session.ts'
+import type { FetchedPlace } from '../client/consumer/fetch-session.ts'
 import { BadBatchError } from '../records/read.ts'
 import { FollowedPartition } from './followed-partition.ts'
 import { pieceOf, TOPIC_ID } from './testing/written-backup.ts'

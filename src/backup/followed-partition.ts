@@ -1,7 +1,7 @@
 // One partition as a backup follows it: what was read of it, and up to which time that is everything.
 
 import { crc32c } from '../base/crc32c.ts'
-import type { FetchedPlace, FetchPlace } from '../client/fetch-session.ts'
+import type { FetchedPlace, FetchPlace } from '../client/consumer/fetch-session.ts'
 import {
   ATTRIBUTES_AT,
   crcAt,

@@ -1,6 +1,12 @@
 // Reads the partitions that one node leads: one request after the other, each for all of them.
 
-import { FetchSession, type FetchedPlace, type FetchPlace, isSamePlace, placeKey } from '../client/fetch-session.ts'
+import {
+  FetchSession,
+  type FetchedPlace,
+  type FetchPlace,
+  isSamePlace,
+  placeKey,
+} from '../client/consumer/fetch-session.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
 import { sleepBy } from '../client/client-env.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'

@@ -1,6 +1,6 @@
 // Keeps reading the committed offsets of all groups while a backup runs.
 
-import { allCommitted } from '../client/all-offsets.ts'
+import { allCommitted } from '../client/admin/all-offsets.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { QuietLog } from '../env/quiet-log.ts'

@@ -1,8 +1,8 @@
 // A backup as of one moment, for whoever reads it: what the cluster was, and where the records of each partition lie.
 
 import { crc32c } from '../base/crc32c.ts'
-import { placeKey } from '../client/fetch-session.ts'
-import type { MetadataState } from '../controller/metadata-state.ts'
+import { placeKey } from '../client/consumer/fetch-session.ts'
+import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { GET_BYTES_MAX, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import type { Sealer } from '../security/sealed.ts'
 import { idOfBase, listBases } from './bases.ts'

@@ -1,7 +1,7 @@
 // Reads all of a backup back: whether every byte is what was written, and whether any offset is missing between what it holds.
 
 import { crc32c } from '../base/crc32c.ts'
-import { placeKey } from '../client/fetch-session.ts'
+import { placeKey } from '../client/consumer/fetch-session.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { type Sealer, WrongKey } from '../security/sealed.ts'
 import type { KnownChunk } from './chain.ts'

@@ -1,6 +1,6 @@
 // What nodes write down and send each other has formats, and formats change. Nodes of two builds work in one cluster since every
 // change belongs to a level: a node reads all levels that it knows, and writes nothing of a later one than is in force. Which one is,
-// the metadata says to all (`controller/levels.ts`), and a data directory says for itself (`storage/identity.ts`).
+// the metadata says to all (`controller/levels.ts`), and a data directory says for itself (`storage/directory/identity.ts`).
 
 /** The levels that a build knows, from the first to the last. */
 export interface LevelRange {
@@ -54,7 +54,7 @@ export const Level = {
   TRIMMED_INDEXES: 14,
   /** The metadata holds what each link process could not copy. */
   LINK_REPORTS: 15,
-  /** Commands of the schema registry have more options (`registry/rest/feature-level.ts`). */
+  /** Commands of the schema registry have more options (`schema-registry/rest/feature-level.ts`). */
   REGISTRY_OPTIONS: 15,
   /** A linked or restored batch keeps a maximum timestamp outside [-1, 2^53) in its header. */
   WIDE_BATCH_HEADERS: 15,

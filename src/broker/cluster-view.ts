@@ -1,13 +1,18 @@
 // The cluster as one listener's clients are told of it: nodes under that listener's addresses, and who leads a partition.
 
 import type { NodeId } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { type BrokerImage, logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import {
+  type BrokerImage,
+  logIdOf,
+  type PartitionImage,
+  type TopicImage,
+} from '../controller/metadata/metadata-image.ts'
 import { nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'
-import { inSyncCountOf } from '../replication/in-sync.ts'
-import type { LogHost } from '../replicated/replicated-log.ts'
+import { inSyncCountOf } from '../replication/leader/in-sync.ts'
+import type { LogHost } from '../replicated-log/replicated-log.ts'
 import { SwitchingPartitions } from './switching-partitions.ts'
 
 export interface NodeAddress {

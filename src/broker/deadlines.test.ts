@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { VirtualTime } from '../replicated/testing/virtual-time.ts'
+import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
 import { Deadlines } from './deadlines.ts'
 
 test('each comes in its time, over one timer', async () => {

@@ -1,12 +1,12 @@
 // What the group coordinator asks of the cluster's metadata.
 
 import { asLeaderEpoch } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { levelOf, logIdOf, OFFSETS_TOPIC } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { levelOf, logIdOf, OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
 import type { GroupMetadataPort } from '../groups/group-api.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { LogHost } from '../replicated/replicated-log.ts'
+import type { LogHost } from '../replicated-log/replicated-log.ts'
 
 export function groupMetadata(controller: MetadataView, host: Pick<LogHost, 'leaderOf' | 'get'>): GroupMetadataPort {
   const topic = (name: string) => controller.image.topics.get(name)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Logger } from '../env/env.ts'
-import { VirtualTime } from '../replicated/testing/virtual-time.ts'
+import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
 import { Housekeeping } from './housekeeping.ts'
 
 const HOUR_MS = 3_600_000

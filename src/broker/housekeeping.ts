@@ -4,7 +4,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { LogHost } from '../replicated/replicated-log.ts'
+import type { LogHost } from '../replicated-log/replicated-log.ts'
 
 /** Kafka's `producer.id.expiration.check.interval.ms`. */
 const PRODUCER_CHECK_MS = 600_000

@@ -2,11 +2,11 @@
 // them (Kafka's `auto.leader.rebalance.enable`), and away from a node that is being drained. Each node moves what it leads itself.
 
 import type { NodeId } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { METADATA_LOG_ID } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import { groupOf } from '../controller/reassignment/groups.ts'
 import { type Logger, type Timer, TIMER_MS_MAX, type Timers } from '../env/env.ts'
-import type { LogHost, ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { LogHost, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
 /** While it is being drained. */
 const DRAIN_CHECK_MS = 1_000

@@ -2,12 +2,12 @@
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
-import type { Rpc } from '../cluster/rpc.ts'
+import type { Rpc } from '../peers/rpc.ts'
 import { internalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
-import { levelOf, logIdOf } from '../controller/metadata-image.ts'
+import { levelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
-import type { RegistryCluster } from '../registry/cluster.ts'
-import { RegistryService } from '../registry/registry-service.ts'
+import type { RegistryCluster } from '../schema-registry/cluster.ts'
+import { RegistryService } from '../schema-registry/registry-service.ts'
 import { inRounds } from './group-metadata.ts'
 import type { Services } from './services.ts'
 

@@ -2,7 +2,7 @@
 
 import { Level } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
-import type { Rpc } from '../cluster/rpc.ts'
+import type { Rpc } from '../peers/rpc.ts'
 import { internalTopic } from '../controller/internal-topics.ts'
 import {
   levelOf,
@@ -11,7 +11,7 @@ import {
   OFFSETS_TOPIC,
   type TopicImage,
   TRANSACTIONS_TOPIC,
-} from '../controller/metadata-image.ts'
+} from '../controller/metadata/metadata-image.ts'
 import { groupPartition } from '../groups/group-partition.ts'
 import type { Partition } from '../partition/partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'

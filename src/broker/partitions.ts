@@ -4,14 +4,14 @@
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
   directoryOf,
   logIdOf,
   OFFSETS_TOPIC,
   type MetadataChange,
   type TopicImage,
-} from '../controller/metadata-image.ts'
+} from '../controller/metadata/metadata-image.ts'
 import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
@@ -20,8 +20,8 @@ import { errorText } from '../partition/background.ts'
 import { Partition } from '../partition/partition.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
-import type { OlderRecords } from '../replicated/older-records.ts'
-import type { LogHost, LogSpec, ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { LogHost, LogSpec, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
 /** How long after a failed open (a full disk) it is tried again. */
 const RETRY_MS = 1000

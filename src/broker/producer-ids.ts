@@ -2,7 +2,7 @@
 // need nobody; what is left of a block at a restart is lost, which costs nothing.
 
 import type { ControllerCommands } from '../controller/commands.ts'
-import type { MetadataImage } from '../controller/metadata-image.ts'
+import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import { isBeforeLeap, producerIdFloor, USED_BELOW_MAX } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 

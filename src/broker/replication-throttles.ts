@@ -2,8 +2,8 @@
 // A third rate applies to every new replica.
 
 import type { NodeId } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { type ThrottleConfig, UNTHROTTLED } from '../replication/catch-up-throttle.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { type ThrottleConfig, UNTHROTTLED } from '../replication/catch-up/catch-up-throttle.ts'
 
 const RATES = {
   leader: 'leader.replication.throttled.rate',

@@ -1,11 +1,11 @@
 // What the request handlers work with. One object per broker.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { GroupApi, GroupCoordinatorControl } from '../groups/group-api.ts'
-import type { RegistryService } from '../registry/registry-service.ts'
-import type { LogHost } from '../replicated/replicated-log.ts'
+import type { RegistryService } from '../schema-registry/registry-service.ts'
+import type { LogHost } from '../replicated-log/replicated-log.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 import type { TransactionCoordinator } from '../transactions/transaction-coordinator.ts'
 import type { ClusterView } from './cluster-view.ts'

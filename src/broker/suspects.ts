@@ -2,15 +2,15 @@
 // that what it creates from then on is new.
 
 import type { LogId, NodeId } from '../base/brand.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
-import { logIdOf, METADATA_LOG_ID } from '../controller/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
+import { logIdOf, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import { groupOf } from '../controller/reassignment/groups.ts'
 import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../env/env.ts'
-import { LostGroups } from '../replication/lost-groups.ts'
+import { LostGroups } from '../replication/loss/lost-groups.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
-import { isOfFew, suspectsIn } from '../replication/suspect-replicas.ts'
-import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import { isOfFew, suspectsIn } from '../replication/loss/suspect-replicas.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { Store, StoredLog } from '../storage/store.ts'
 import type { Broker } from './broker.ts'
 

@@ -2,7 +2,7 @@
 // have none. Status and metrics must not report these as offline, and must not hide an election that fails.
 
 import type { NodeId } from '../base/brand.ts'
-import type { PartitionImage } from '../controller/metadata-image.ts'
+import type { PartitionImage } from '../controller/metadata/metadata-image.ts'
 import { hasMajority } from '../controller/reassignment/steps.ts'
 import type { Clock } from '../env/env.ts'
 

@@ -1,6 +1,6 @@
 // The secrets of delegation tokens, as this node computes them from its key: whoever shows one is who the token says.
 
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { type DelegationToken, tokenCredential, tokenSecret } from '../security/delegation-token.ts'
 import type { ScramCredential, ScramMechanism } from '../security/sasl/scram-credential.ts'
 

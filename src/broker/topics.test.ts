@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { OFFSETS_TOPIC } from '../controller/metadata-image.ts'
+import { OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'

@@ -6,14 +6,14 @@
 // earlier one, and the replicas that only an earlier step named may be deleted.
 
 import type { LeaderEpoch, LogId } from '../base/brand.ts'
-import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata-image.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import { logIdOf, METADATA_LOG_ID, type MetadataChange } from '../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { ConfigurationReport } from '../controller/reassignment/commands.ts'
 import { groupOf } from '../controller/reassignment/groups.ts'
 import { areSameVoters } from '../controller/reassignment/membership.ts'
 import type { Env, Timer } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { RaftGroup } from '../replication/group.ts'
+import type { RaftGroup } from '../replication/group/group.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import { throttleConfigOf } from './replication-throttles.ts'
 

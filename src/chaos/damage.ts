@@ -5,7 +5,7 @@ import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 
 import path from 'node:path'
 import { nodeEnv } from '../env/node/node-env.ts'
 import type { Prng } from '../env/sim/prng.ts'
-import { damageJournal } from '../storage/damage-journal.ts'
+import { damageJournal } from '../storage/recovery/damage-journal.ts'
 
 const PLACES = 6
 

@@ -1,7 +1,7 @@
 // What a run needs before it can break anything: a cluster, a topic in it, someone who watches, and a client that will write.
 
 import type { ClientEnv } from '../client/client-env.ts'
-import { createTopic } from '../client/admin-topics.ts'
+import { createTopic } from '../client/admin/topics.ts'
 import { configsOfTopic, storeSettings } from './disaster/store.ts'
 import { withClusterAt } from './clients/addresses.ts'
 import { Driver } from './clients/driver.ts'

@@ -3,7 +3,7 @@
 
 import { Cluster } from '../client/cluster.ts'
 import type { ClientEnv } from '../client/client-env.ts'
-import { Consumer } from '../client/consumer.ts'
+import { Consumer } from '../client/consumer/consumer.ts'
 import { addressesOf } from './clients/addresses.ts'
 import type { TopicAt } from './clients/whole-log.ts'
 import type { Recorder } from './history/recorder.ts'

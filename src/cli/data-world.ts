@@ -3,7 +3,7 @@
 
 import type { ClientEnv } from '../client/client-env.ts'
 import type { JobSpec, RunningJob } from '../env/node/run-job.ts'
-import type { SecretReader } from './secret.ts'
+import type { SecretReader } from './options/secret.ts'
 
 export interface DataWorld {
   readonly environment: Readonly<Record<string, string | undefined>>

@@ -25,7 +25,7 @@ if (older !== undefined) {
   const { runProgram } = await import('./program.ts')
   process.exitCode = await runProgram(args, undefined, async () => {
     if (!('CHRONIK_PROFILE' in process.env) && !args.some((arg) => arg.startsWith('--profile'))) return
-    const { applyProfile } = await import('./real-profile.ts')
+    const { applyProfile } = await import('./connect/real-profile.ts')
     await applyProfile(args)
   })
 }

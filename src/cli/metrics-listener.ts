@@ -4,7 +4,7 @@ import { Failure } from '../base/failure.ts'
 import { parseAddress } from '../base/given-values.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { NetError, type NetListener } from '../env/network.ts'
-import type { BackupWorld } from './backup-options.ts'
+import type { BackupWorld } from './backup/backup-options.ts'
 
 export async function serveMetrics(
   world: BackupWorld,

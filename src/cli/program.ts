@@ -3,7 +3,7 @@
 
 import { Command, CommanderError } from 'commander'
 import { commands, type CommandEntry } from './commands.ts'
-import { terminalText } from './terminal-text.ts'
+import { terminalText } from './terminal/terminal-text.ts'
 import { Failure } from '../base/failure.ts'
 import { nearest } from '../base/nearest.ts'
 import { withoutSecrets } from '../base/redaction.ts'

@@ -2,7 +2,7 @@
 
 import { callHttp } from '../env/node/http-client.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
-import type { AdminWorld } from './admin-client.ts'
+import type { AdminWorld } from './connect/admin-client.ts'
 import type { DataWorld } from './data-world.ts'
 import { realDataWorld } from './real-data-world.ts'
 

@@ -10,12 +10,12 @@ import { NodeNetwork } from '../env/node/node-network.ts'
 import { placePrivateFile } from '../env/node/private-file.ts'
 import { readSmallFile } from '../env/small-file.ts'
 import { readSecretFile } from '../env/node/secret-file.ts'
-import { terminalAsk } from './ask.ts'
-import { terminalAskSecret } from './ask-secret.ts'
+import { terminalAsk } from './terminal/ask.ts'
+import { terminalAskSecret } from './terminal/ask-secret.ts'
 import type { DataWorld, Output } from './data-world.ts'
 import { usage } from '../base/failure.ts'
 import { absolutePath } from './paths.ts'
-import { withTerminalText } from './terminal-text.ts'
+import { withTerminalText } from './terminal/terminal-text.ts'
 
 export function realDataWorld(): DataWorld {
   const input = new StandardInput()

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asOffset } from '../base/brand.ts'
-import type { ConsumedRecord } from '../client/consumer.ts'
-import { bytesText, plural } from './amounts.ts'
-import { linesOf } from './lines.ts'
+import type { ConsumedRecord } from '../client/consumer/consumer.ts'
+import { bytesText, plural } from './terminal/amounts.ts'
+import { linesOf } from './produce/lines.ts'
 import { lineFromRecord, recordFromJson } from './record-text.ts'
-import { textTable } from './text-table.ts'
+import { textTable } from './terminal/text-table.ts'
 
 const read = (bytes: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes)
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)

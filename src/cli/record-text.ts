@@ -1,8 +1,8 @@
 // Records as text: JSON in, for `produce`; lines out, for `consume`. JSON lines carry everything, and what `consume --json` prints
 // `produce --json` takes.
 
-import type { ConsumedRecord } from '../client/consumer.ts'
-import type { ProducerRecord } from '../client/producer-placement.ts'
+import type { ConsumedRecord } from '../client/consumer/consumer.ts'
+import type { ProducerRecord } from '../client/producer/producer-placement.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
 import { encodePrimitive, PRIMITIVE_FORMATS, type PrimitiveFormat } from '../base/primitive-formats.ts'
 import { localClock } from '../env/node/dates.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../env/sim/simulation.ts'
-import { createTopic } from './admin-topics.ts'
+import { createTopic } from './admin/topics.ts'
 import { Cluster } from './cluster.ts'
 import { FakeBroker } from './testing/fake-broker.ts'
 

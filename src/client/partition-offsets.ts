@@ -5,7 +5,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import { listOffsets } from '../protocol/messages/list-offsets.ts'
 import { KafkaError } from './client-error.ts'
 import type { Cluster, NodeInfo } from './cluster.ts'
-import { type Isolation, ISOLATION_CODES } from './consumer-options.ts'
+import { type Isolation, ISOLATION_CODES } from './consumer/consumer-options.ts'
 import { retrying } from './retrying.ts'
 
 export interface TopicPartition {

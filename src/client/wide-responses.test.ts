@@ -8,7 +8,7 @@ import type { TypeNode } from '../protocol/schema.ts'
 import { Writer } from '../protocol/writer.ts'
 import { TRANSACTIONAL_BIT } from '../records/batch-header.ts'
 import { BOUNDARY_VALUES, foreignBatch, nearestSafe } from '../records/testing/boundary-values.ts'
-import { AbortedFilter } from './aborted-filter.ts'
+import { AbortedFilter } from './consumer/aborted-filter.ts'
 
 function strictFields(node: TypeNode, path: string): string[] {
   if (node.kind === 'array') return strictFields(node.element, path)

@@ -12,7 +12,7 @@ import {
 } from '../base/config/validate.ts'
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
 import { isLinked, isLocalConfig, linkedTopicMessage } from '../base/topic-link.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import {
   type AlterConfigsResource,
   type AlterConfigsResult,
@@ -25,8 +25,8 @@ import {
 } from './commands.ts'
 import { deadLetterNameProblem, groupCountRefusal, groupResourceRefusal } from './group-config-rules.ts'
 import { fixedConfigProblem } from './internal-topics.ts'
-import type { MetadataRecord } from './metadata-records.ts'
-import type { MetadataState } from './metadata-state.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
+import type { MetadataState } from './metadata/metadata-state.ts'
 import { restoringProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
 import { tieringProblem, type TieringRules } from './tiering-rules.ts'

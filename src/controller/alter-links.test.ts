@@ -9,7 +9,7 @@ import { LinkAction } from '../protocol/messages/link.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { decideAlterLinks } from './alter-links.ts'
 import type { LinkChange } from './commands.ts'
-import { applyRecord, EMPTY_METADATA } from './metadata-state.ts'
+import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
 
 function controllerAt(level: number) {
   let state = applyRecord(EMPTY_METADATA, { type: 'level', level })

@@ -1,12 +1,12 @@
 // Quotas of clients are set and removed (KIP-546), as Kafka's ClientQuotaControlManager decides it.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import { quotaEntityKey, quotaEntityProblem, quotaValueProblem } from '../security/client-quota.ts'
 import { type CommandResult, DONE, failed, type QuotaAlteration } from './commands.ts'
-import { levelOf } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
-import type { MetadataState } from './metadata-state.ts'
+import { levelOf } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
+import type { MetadataState } from './metadata/metadata-state.ts'
 import { inQuotaRecord } from './records/client-quota.ts'
 
 export function decideAlterQuotas(

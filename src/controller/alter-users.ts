@@ -2,7 +2,7 @@
 // mechanisms.
 
 import { Level } from '../base/format-level.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import { type DelegationToken, isSamePrincipal } from '../security/delegation-token.ts'
 import {
   SCRAM_ITERATIONS,
@@ -19,9 +19,9 @@ import {
   failed,
   type UserChange,
 } from './commands.ts'
-import { levelOf, type UserImage } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
-import type { MetadataState } from './metadata-state.ts'
+import { levelOf, type UserImage } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
+import type { MetadataState } from './metadata/metadata-state.ts'
 import { goneRecords } from './token-commands.ts'
 import { inRecord } from './records/user.ts'
 

@@ -2,10 +2,10 @@
 
 import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed } from './commands.ts'
-import { levelOf, type MetadataImage } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
+import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** The newest marker in the bucket may lag the metadata by fewer renewals than this and still be recognized. */
 const IDS_MAX = 8

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asLogId, asOffset, type LogId } from '../base/brand.ts'
 import type { TierChange, TierState } from '../base/tier-state.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ResourceType, type SeenTierChange } from './commands.ts'
-import { logIdOf } from './metadata-image.ts'
+import { logIdOf } from './metadata/metadata-image.ts'
 import { openController } from './testing/controller-double.ts'
 
 const TIERED = { name: 'remote.storage.enable', value: 'true' }

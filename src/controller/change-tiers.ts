@@ -3,11 +3,11 @@
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { TierState } from '../base/tier-state.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed, type SeenTierChange } from './commands.ts'
-import { levelOf } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
-import { applyRecord, type MetadataState } from './metadata-state.ts'
+import { levelOf } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
+import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { inTierRecord, partitionOfLog } from './records/tier.ts'
 import { isTiered } from './tiering-rules.ts'
 

@@ -20,9 +20,9 @@ import {
 } from './call-codec.ts'
 import { type CommandResult, type ControllerCommands, failed } from './commands.ts'
 import type { Controller } from './controller.ts'
-import type { MetadataView } from './metadata-view.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
 import type { BuildOf } from './levels.ts'
-import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
+import type { MetadataChange, MetadataImage, TopicImage } from './metadata/metadata-image.ts'
 import { refusals } from './refusals.ts'
 
 /** To the other nodes. */

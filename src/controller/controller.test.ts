@@ -8,9 +8,9 @@ import { KNOWN_LEVELS } from '../base/format-level.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import { type CreateTopic, ResourceType } from './commands.ts'
-import type { MetadataChange } from './metadata-image.ts'
-import { directoryOf, logIdOf, OFFSETS_TOPIC } from './metadata-image.ts'
-import { decodeMetadataRecord, encodeMetadataRecord } from './metadata-records.ts'
+import type { MetadataChange } from './metadata/metadata-image.ts'
+import { directoryOf, logIdOf, OFFSETS_TOPIC } from './metadata/metadata-image.ts'
+import { decodeMetadataRecord, encodeMetadataRecord } from './metadata/metadata-records.ts'
 import { openController } from './testing/controller-double.ts'
 
 const topic = (name: string, more: Partial<CreateTopic> = {}): CreateTopic => ({

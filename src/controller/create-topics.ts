@@ -6,7 +6,7 @@ import { validateTopicConfigs } from '../base/config/validate.ts'
 import { LEVEL_FEATURE } from '../base/format-level.ts'
 import type { BoundLog } from '../env/bound-log.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import {
   type CommandResult,
   type ConfigText,
@@ -16,9 +16,9 @@ import {
   failed,
 } from './commands.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
-import { levelOf, METADATA_TOPIC } from './metadata-image.ts'
-import { type MetadataRecord, newTopicRecords } from './metadata-records.ts'
-import { applyRecord, type MetadataState } from './metadata-state.ts'
+import { levelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
+import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
+import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import {
   checkAssignments,
   machineCount,

@@ -3,7 +3,7 @@
 import { isLinked, linkedTopicMessage } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import {
   type CommandResult,
   type CreatePartitions,
@@ -14,10 +14,10 @@ import {
   type TopicKey,
 } from './commands.ts'
 import { checkBounds, type DecisionContext } from './create-topics.ts'
-import type { TopicImage } from './metadata-image.ts'
+import type { TopicImage } from './metadata/metadata-image.ts'
 import { internalTopicSpec } from './internal-topics.ts'
-import { type MetadataRecord, newPartitionRecords } from './metadata-records.ts'
-import { applyRecord, type MetadataState } from './metadata-state.ts'
+import { type MetadataRecord, newPartitionRecords } from './metadata/metadata-records.ts'
+import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { checkAssignments, place } from './placement.ts'
 import { replicationFactorOf } from './reassignment/membership.ts'
 

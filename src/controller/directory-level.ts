@@ -4,8 +4,8 @@
 import type { Env, Timer } from '../env/env.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
-import type { MetadataView } from './metadata-view.ts'
-import { levelOf } from './metadata-image.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
+import { levelOf } from './metadata/metadata-image.ts'
 
 export interface DirectoryLevelOptions {
   readonly env: Pick<Env, 'timers' | 'log' | 'host'>

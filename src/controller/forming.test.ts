@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ReplicatedLogDouble } from '../replicated/testing/double.ts'
-import { VirtualTime } from '../replicated/testing/virtual-time.ts'
+import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
+import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
 import { openController } from './testing/controller-double.ts'
 
 test('a cluster whose first append is refused is formed once there is room', async () => {

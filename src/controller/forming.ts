@@ -5,8 +5,8 @@ import { highestCommon, Level, type LevelRange } from '../base/format-level.ts'
 import type { Timers } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
 import type { BuildOf } from './levels.ts'
-import type { BrokerImage } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
+import type { BrokerImage } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** How long founders may take to say which levels they know. One that has died since must not hold up the others. */
 const FOUNDERS_MS_MAX = 2_000

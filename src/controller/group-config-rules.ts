@@ -4,7 +4,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { type CommandResult, failed } from './commands.ts'
-import { levelOf, type MetadataImage } from './metadata-image.ts'
+import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import { topicNameProblem } from './topic-names.ts'
 
 /** Every node keeps the id in memory, and each of the group's records in the metadata log repeats it. */

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { errorName } from '../protocol/error-codes.ts'
 import type { ConfigText } from './commands.ts'
 import { internalTopic, SHARE_STATE_TOPIC } from './internal-topics.ts'
-import { TRANSACTIONS_TOPIC } from './metadata-image.ts'
+import { TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 import { openController } from './testing/controller-double.ts'
 
 const topic = (name: string, configs: ConfigText[] = []) => ({

@@ -2,7 +2,7 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { Level } from '../base/format-level.ts'
-import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata-image.ts'
+import { type MetadataImage, OFFSETS_TOPIC, type TopicImage, TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 
 export const SHARE_STATE_TOPIC = '__share_group_state'
 /** Not `_schemas`, which a registry that a user runs beside the cluster may have. */

@@ -1,5 +1,5 @@
 // The level of formats rises by itself: once all nodes have known a later one for a while, in which each of them could still go back to
-// the build before. Each node counts for itself, restarts apart (`storage/level-age.ts`); the controller raises.
+// the build before. Each node counts for itself, restarts apart (`storage/directory/level-age.ts`); the controller raises.
 
 import type { NodeId } from '../base/brand.ts'
 import { LEVEL_FEATURE, type LevelRange } from '../base/format-level.ts'
@@ -7,9 +7,9 @@ import type { Clock, Host, Logger, Timer, Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
-import type { MetadataView } from './metadata-view.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
 import { nextLevel, UpgradeType } from './levels.ts'
-import { levelOf } from './metadata-image.ts'
+import { levelOf } from './metadata/metadata-image.ts'
 
 interface Build {
   readonly levels: LevelRange

@@ -4,10 +4,10 @@
 import type { NodeId } from '../base/brand.ts'
 import { isKnown, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
 import { KAFKA_FEATURES } from '../base/kafka-features.ts'
-import type { Decision } from '../replicated/state-machine.ts'
+import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed } from './commands.ts'
-import { levelOf, type MetadataImage } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
+import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
 
 /** What the process of a node says of itself; undefined: it is not connected, or has not said so yet. */
 export type BuildOf = (node: NodeId) => { readonly levels: LevelRange; readonly version: string | null } | undefined

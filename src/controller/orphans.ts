@@ -1,9 +1,9 @@
 // What deletions left behind.
 
-import type { MetadataView } from './metadata-view.ts'
-import { logIdOf, METADATA_LOG_ID } from './metadata-image.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
+import { logIdOf, METADATA_LOG_ID } from './metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
-import type { LogHost } from '../replicated/replicated-log.ts'
+import type { LogHost } from '../replicated-log/replicated-log.ts'
 import type { Store } from '../storage/store.ts'
 
 /**

@@ -3,8 +3,8 @@
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import { type CommandResult, failed } from './commands.ts'
 import { isLeaving } from './members/member-image.ts'
-import type { MetadataImage } from './metadata-image.ts'
-import type { Assignments } from './metadata-records.ts'
+import type { MetadataImage } from './metadata/metadata-image.ts'
+import type { Assignments } from './metadata/metadata-records.ts'
 
 export type Placement =
   | { readonly ok: true; readonly assignments: Assignments }

@@ -3,7 +3,7 @@
 
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import type { CommandOutcome } from '../replicated/state-machine.ts'
+import type { CommandOutcome } from '../replicated-log/state-machine.ts'
 import { type CommandResult, type ControllerCommands, failed } from './commands.ts'
 import { failedTopic } from './create-topics.ts'
 

@@ -1,9 +1,9 @@
 // A node registers under its addresses, once for each change of them.
 
 import { type CommandResult, DONE, failed } from './commands.ts'
-import type { BrokerImage } from './metadata-image.ts'
-import type { MetadataRecord } from './metadata-records.ts'
-import type { MetadataState } from './metadata-state.ts'
+import type { BrokerImage } from './metadata/metadata-image.ts'
+import type { MetadataRecord } from './metadata/metadata-records.ts'
+import type { MetadataState } from './metadata/metadata-state.ts'
 
 export function decideRegistration(
   { brokers, members, removedMembers }: MetadataState,

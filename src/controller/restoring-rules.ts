@@ -3,7 +3,7 @@
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { isBackedUp } from './internal-topics.ts'
-import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
+import { levelOf, type MetadataImage, type TopicImage } from './metadata/metadata-image.ts'
 
 const OF_CREATION: readonly TopicConfigName[] = ['chronik.restoring', 'chronik.restored.from']
 

@@ -2,7 +2,7 @@
 
 import { schemaValidationConfigs } from '../base/config/schema-registry-configs.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import { levelOf, type MetadataImage } from './metadata-image.ts'
+import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 /** Undefined: the topic may have these configs. */
 export function schemaValidationProblem(

@@ -5,7 +5,7 @@ import { TIERING_CONFIGS, tieredProblem, untieredProblem } from '../base/config/
 import { type TopicConfigs, topicConfigs } from '../base/config/topic-configs.ts'
 import { parseConfig } from '../base/config/parse.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import { levelOf, type MetadataImage } from './metadata-image.ts'
+import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 
 export interface TieringRules {
   /** Old records have somewhere to go. */

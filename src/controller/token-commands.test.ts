@@ -5,7 +5,7 @@ import { Level } from '../base/format-level.ts'
 import { BoundLog } from '../env/bound-log.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { errorName } from '../protocol/error-codes.ts'
-import { applyRecord, EMPTY_METADATA } from './metadata-state.ts'
+import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
 import { TokenCommands } from './token-commands.ts'
 
 const alice = { type: 'User', name: 'alice' }

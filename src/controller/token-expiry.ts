@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
-import type { MetadataView } from './metadata-view.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
 
 export interface TokenExpiryOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>

@@ -17,10 +17,10 @@ import type { offsetDelete } from '../protocol/messages/offset-delete.ts'
 import type { offsetFetch } from '../protocol/messages/offset-fetch.ts'
 import type { syncGroup } from '../protocol/messages/sync-group.ts'
 import type { ShareStatePort } from '../protocol/share-state-port.ts'
-import type { ReplicatedLog } from '../replicated/replicated-log.ts'
-import type { Route } from '../replicated/shard-router.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { Route } from '../replicated-log/partition-router.ts'
 import type { ConsumerGroupDescription } from './consumer/describe.ts'
-import type { GroupShard } from './group-shard.ts'
+import type { GroupShard } from './offsets-partition.ts'
 
 export interface GroupRequestContext {
   /** '' when the client gave none. */

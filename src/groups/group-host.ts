@@ -2,12 +2,12 @@
 // requests, against the state after all pending writes; each response waits until that state is committed.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CoordinatorShard } from '../replicated/coordinator-shard.ts'
+import type { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
 import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupBatch, GroupError } from './group-batch.ts'
-import type { ShardOffsets } from './shard-offsets.ts'
+import type { ShardOffsets } from './offset-operations.ts'
 import type { ShardRecord, StoredGroups } from './stored-groups.ts'
 
 export interface GroupHostOptions extends GroupCoordinatorOptions {

@@ -2,7 +2,7 @@
 
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated/shard-router.ts'
+import type { Route } from '../replicated-log/partition-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type {
   GroupCoordinatorOptions,
@@ -12,7 +12,7 @@ import type {
   OffsetCommitResponse,
 } from './group-api.ts'
 import { LINKED_OFFSET_EPOCH } from './group-records.ts'
-import type { GroupShard, OffsetCommit } from './group-shard.ts'
+import type { GroupShard, OffsetCommit } from './offsets-partition.ts'
 
 /** The first version of OffsetCommit that names topics by id. */
 const TOPIC_IDS_SINCE = 10

@@ -1,9 +1,9 @@
 // OffsetDelete: forgets what a group committed for some partitions, as long as no member reads them.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated/shard-router.ts'
+import type { Route } from '../replicated-log/partition-router.ts'
 import type { GroupCoordinatorOptions, OffsetDeleteRequest, OffsetDeleteResponse } from './group-api.ts'
-import type { GroupShard } from './group-shard.ts'
+import type { GroupShard } from './offsets-partition.ts'
 
 export async function deleteOffsets(
   routeOf: () => Route<GroupShard>,

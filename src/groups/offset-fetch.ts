@@ -2,11 +2,11 @@
 // With `requireStable`, a partition whose offset an open transaction may change is UNSTABLE_OFFSET_COMMIT, and the client asks again.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated/shard-router.ts'
+import type { Route } from '../replicated-log/partition-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'
-import type { GroupShard } from './group-shard.ts'
+import type { GroupShard } from './offsets-partition.ts'
 
 const TOP_LEVEL_ERROR_SINCE = 2
 const SEVERAL_GROUPS_SINCE = 8

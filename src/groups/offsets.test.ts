@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { asLogId } from '../base/brand.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import { buildBatch } from '../records/build.ts'
-import type { CommitOutcome } from '../replicated/replicated-log.ts'
-import { ReplicatedLogDouble } from '../replicated/testing/double.ts'
+import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
+import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { GroupRig, subscription } from './testing/group-rig.ts'
 
 const DAY_MS = 24 * 60 * 60 * 1000

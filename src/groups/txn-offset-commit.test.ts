@@ -5,7 +5,7 @@ import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import type { RequestInputOf } from '../protocol/message.ts'
 import { txnOffsetCommit } from '../protocol/messages/txn-offset-commit.ts'
 import { buildMarker } from '../records/markers.ts'
-import type { TransactionJoinResult } from '../replicated/transaction-ports.ts'
+import type { TransactionJoinResult } from '../replicated-log/transaction-ports.ts'
 import { ConsumerRig } from './testing/consumer-rig.ts'
 import { commitTransactionalOffsets, type OffsetsTransactionPort } from './txn-offset-commit.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../cluster/testing/manual-timers.ts'
+import { ManualTimers } from '../peers/testing/manual-timers.ts'
 import { LinkProblems } from './link-problems.ts'
 
 const ignore = (): void => {}

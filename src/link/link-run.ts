@@ -3,7 +3,7 @@
 import { Waiting } from '../backup/waiting.ts'
 import { Level } from '../base/format-level.ts'
 import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
-import { allCommitted, type CommittedOfGroup } from '../client/all-offsets.ts'
+import { allCommitted, type CommittedOfGroup } from '../client/admin/all-offsets.ts'
 import { unlessSlow } from '../client/client-env.ts'
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'

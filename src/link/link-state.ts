@@ -3,7 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import type { LinkReport } from '../base/link-report.ts'
-import { atController } from '../client/admin-topics.ts'
+import { atController } from '../client/admin/topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { LinkChange } from '../controller/commands.ts'

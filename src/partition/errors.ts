@@ -5,7 +5,7 @@ import { unreachable } from '../base/assert.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { BadBatchError } from '../records/read.ts'
-import type { AppendRejection, CommitOutcome } from '../replicated/replicated-log.ts'
+import type { AppendRejection, CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { StoreError } from '../storage/store.ts'
 
 /** Certainly not written. */

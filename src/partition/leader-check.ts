@@ -2,7 +2,7 @@
 // epoch the client believes in (KIP-320), then leadership.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Role } from '../replicated/replicated-log.ts'
+import type { Role } from '../replicated-log/replicated-log.ts'
 
 /** `currentLeaderEpoch` is -1 where the client names none. */
 export function checkLeader(role: Role, currentLeaderEpoch: number): ErrorCode {

@@ -5,12 +5,12 @@ import { test } from 'node:test'
 import { asOffset } from '../base/brand.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { ReplicatedLogDouble } from '../replicated/testing/double.ts'
+import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { type StoredBytes, StoreError } from '../storage/store.ts'
 import type { FetchAnswer } from './fetch.ts'
 import { at, errorOf, produced, values } from './testing/asking.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
-import { OlderDouble } from './testing/older.ts'
+import { OlderDouble } from './testing/fake-remote-log.ts'
 
 /** Ten records, one in each batch; those below 6 are in the store, and those below 4 nowhere else. */
 async function tiered() {

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CommitOutcome } from '../replicated/replicated-log.ts'
+import type { CommitOutcome } from '../replicated-log/replicated-log.ts'
 import { StoreError, type StoredBytes } from '../storage/store.ts'
 import { at, errorOf, produced, values } from './testing/asking.ts'
 import { batchOf, fixture } from './testing/fixture.ts'

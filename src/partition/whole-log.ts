@@ -2,8 +2,8 @@
 // store, up to where the disk goes on.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import type { OlderRecords } from '../replicated/older-records.ts'
-import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { type ReadRequest, StoreError, type StoredBytes } from '../storage/store.ts'
 
 export interface WholeLog {

@@ -1,8 +1,8 @@
 // How a program that embeds nodes watches their replicas from inside: the simulation checks the invariants of consensus with it.
 
 import type { NodeId } from '../base/brand.ts'
-import type { RaftGroup } from './group.ts'
-import type { GroupMessage } from './group-codec.ts'
+import type { RaftGroup } from './group/group.ts'
+import type { GroupMessage } from './group/group-codec.ts'
 
 /** Called synchronously; must only read, and must not throw. */
 export interface GroupObserver {

@@ -6,9 +6,9 @@ import type { Env } from '../env/env.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import type { Store } from '../storage/store.ts'
 import type { GroupObserver } from './observer.ts'
-import type { ClusterTiming } from '../cluster/cluster-node.ts'
-import type { Encryption } from '../cluster/transport/encryption.ts'
-import type { PeerAddress } from '../cluster/transport/transport.ts'
+import type { ClusterTiming } from '../peers/cluster-node.ts'
+import type { Encryption } from '../peers/transport/encryption.ts'
+import type { PeerAddress } from '../peers/transport/transport.ts'
 
 export interface AloneOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'host'> & Partial<Pick<Env, 'log'>>

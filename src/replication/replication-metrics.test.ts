@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Metrics, type Series } from '../base/metrics/registry.ts'
-import type { RaftGroup } from './group.ts'
+import type { RaftGroup } from './group/group.ts'
 import { declareReplicationMetrics } from './replication-metrics.ts'
 import { LoneGroup } from './testing/lone-group.ts'
 

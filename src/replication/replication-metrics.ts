@@ -4,7 +4,7 @@ import type { NodeId } from '../base/brand.ts'
 import type { Metrics, Pause } from '../base/metrics/registry.ts'
 import { comparePositions } from '../base/position.ts'
 import { NOTHING } from '../raft/durability.ts'
-import type { RaftGroup } from './group.ts'
+import type { RaftGroup } from './group/group.ts'
 import type { MultiRaft } from './multiraft.ts'
 
 /** That are looked at before others have their turn. */

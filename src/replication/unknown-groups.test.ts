@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId } from '../base/brand.ts'
 import { Reader } from '../protocol/reader.ts'
-import { FrameKind } from '../cluster/frame-kinds.ts'
-import { decodeGroupMessage } from './group-codec.ts'
-import { readGroupId } from './group-id.ts'
+import { FrameKind } from '../peers/frame-kinds.ts'
+import { decodeGroupMessage } from './group/group-codec.ts'
+import { readGroupId } from './group/group-id.ts'
 import { UnknownGroups } from './unknown-groups.ts'
 
 const A = asLogId('a')

@@ -3,8 +3,8 @@
 
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { Writer } from '../protocol/writer.ts'
-import { FrameKind } from '../cluster/frame-kinds.ts'
-import { encodeGroupMessage } from './group-codec.ts'
+import { FrameKind } from '../peers/frame-kinds.ts'
+import { encodeGroupMessage } from './group/group-codec.ts'
 
 const WANTED_MAX = 20_000
 

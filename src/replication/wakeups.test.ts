@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../cluster/testing/manual-timers.ts'
+import { ManualTimers } from '../peers/testing/manual-timers.ts'
 import { Wakeups } from './wakeups.ts'
 
 class Group {

@@ -2,7 +2,7 @@
 // whose deadline has come are woken, a bounded number at a time.
 
 import type { Clock, Timer, Timers } from '../env/env.ts'
-import type { RaftGroup } from './group.ts'
+import type { RaftGroup } from './group/group.ts'
 
 /** How often groups with a deadline are looked at. */
 const TICK_MS = 10

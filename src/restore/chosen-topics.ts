@@ -2,7 +2,7 @@
 
 import type { TopicConfigName } from '../base/config/topic-configs.ts'
 import { isBackedUp } from '../controller/internal-topics.ts'
-import type { MetadataState } from '../controller/metadata-state.ts'
+import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 
 export const RESTORING: TopicConfigName = 'chronik.restoring'
 export const RESTORED_FROM: TopicConfigName = 'chronik.restored.from'

@@ -11,7 +11,7 @@ import {
 } from '../backup/topic-defaults.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { retrying } from '../client/retrying.ts'
-import type { MetadataImage } from '../controller/metadata-image.ts'
+import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import type { ChosenTopic } from './chosen-topics.ts'
 
 /** For a backup that did not record the defaults: nothing proves that any record may be deleted. */

@@ -2,11 +2,11 @@
 // topic is released to clients. The leaders then abort the transactions that the backup left open.
 
 import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
-import { deleteRecordsBefore } from '../client/admin-topics.ts'
+import { deleteRecordsBefore } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
 import { findProducers } from '../client/transactions/admin-transactions.ts'
-import type { FilledPartition } from './filled-partition.ts'
+import type { FilledPartition } from './partition-restore.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { findMade, giveFree } from './made-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'

@@ -1,9 +1,9 @@
 // Restores the configs of groups. A config that the target cluster already sets for a group stays as it is.
 
-import { alterConfig, describeConfig } from '../client/admin-configs.ts'
+import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
-import type { MetadataState } from '../controller/metadata-state.ts'
+import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { sideBySide } from './side-by-side.ts'
 
 /** Idempotent. Returns the number of configs that it set, and adds the others to `leftOut`. Throws KafkaError, RequestError. */

@@ -1,7 +1,7 @@
 // Topics of the cluster that is filled: which are there, and how they get there and are given free.
 
-import { alterConfig } from '../client/admin-configs.ts'
-import { atController } from '../client/admin-topics.ts'
+import { alterConfig } from '../client/admin/configs.ts'
+import { atController } from '../client/admin/topics.ts'
 import { KafkaError, throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'

@@ -7,7 +7,7 @@ import { readRange } from '../backup/open-backup.ts'
 import { damaged, isBackupDamage } from '../backup/object-end.ts'
 import { Waiting } from '../backup/waiting.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import type { FilledPartition } from './filled-partition.ts'
+import type { FilledPartition } from './partition-restore.ts'
 
 const READS_AT_ONCE = 8
 /** Reading so much in vain costs less than another request. */

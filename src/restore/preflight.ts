@@ -2,8 +2,8 @@
 
 import { listAll } from '../backup/lists.ts'
 import type { OpenBackup } from '../backup/open-backup.ts'
-import { describeConfig } from '../client/admin-configs.ts'
-import { atController } from '../client/admin-topics.ts'
+import { describeConfig } from '../client/admin/configs.ts'
+import { atController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
 import type { Cluster, ClusterInfo } from '../client/cluster.ts'
 import { SCHEMAS_TOPIC } from '../controller/internal-topics.ts'

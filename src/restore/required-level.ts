@@ -3,7 +3,7 @@
 
 import type { OpenBackup } from '../backup/open-backup.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import { atController } from '../client/admin-topics.ts'
+import { atController } from '../client/admin/topics.ts'
 import { throwIfError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { apiVersions } from '../protocol/messages/api-versions.ts'

@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ResponseOf } from '../protocol/message.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import type { CutBatches } from './batch-cut.ts'
-import type { FilledPartition } from './filled-partition.ts'
+import type { FilledPartition } from './partition-restore.ts'
 import { RecordSender, type CutWrites } from './record-sender.ts'
 
 const PARTITION_BYTES = 1024 * 1024

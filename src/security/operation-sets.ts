@@ -1,6 +1,6 @@
 // What rules allow and deny one principal at one host, as sets of operations: bit n stands for the operation of number n.
 
-import { type AccessRule, ALL_OPERATIONS, Permission } from './access-rule.ts'
+import { type AccessRule, ALL_OPERATIONS, Permission } from './acl-binding.ts'
 import { AclOperation } from './rights.ts'
 
 export interface RuledOperations {

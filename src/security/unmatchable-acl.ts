@@ -1,7 +1,7 @@
 // ACLs that no request can match. The Kafka protocol stores them, as Kafka does. The command line and the HTTP API reject them, because a
 // Deny ACL that matches nothing looks like protection and is none.
 
-import { type AccessRule, PatternType, WILDCARD } from './access-rule.ts'
+import { type AccessRule, PatternType, WILDCARD } from './acl-binding.ts'
 import { ANONYMOUS, principalText, TOKEN_BEARER } from './principal.ts'
 import { AclResource, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
 import { ruleHost } from './rule-host.ts'

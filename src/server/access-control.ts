@@ -4,12 +4,12 @@ import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { superusersIn } from '../base/config/superusers.ts'
 import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
-import { operationName, resourceName } from '../security/access-rule.ts'
-import type { AccessRules } from '../security/access-rules.ts'
+import { operationName, resourceName } from '../security/acl-binding.ts'
+import type { AccessRules } from '../security/acl-index.ts'
 import { actorFields, shortened } from '../security/audit.ts'
 import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { principalText } from '../security/principal.ts'
-import { type AccessRefusal, RuleAuthorizer } from '../security/rule-authorizer.ts'
+import { type AccessRefusal, RuleAuthorizer } from '../security/acl-authorizer.ts'
 
 /** `rules`: undefined until the node knows them. */
 export function accessControl(

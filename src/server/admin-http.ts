@@ -15,7 +15,7 @@ import { type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.t
 import { parseHostPort } from '../base/hosts.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env, Timers } from '../env/env.ts'
 import type { AnswerHttp, LargeBodies } from '../env/http.ts'
 import type { NetAddress, NetListener } from '../env/network.ts'

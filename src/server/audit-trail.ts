@@ -4,8 +4,8 @@
 import { WatchedLogger } from '../admin/watch/event-log.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Cluster } from '../client/cluster.ts'
-import type { Producer } from '../client/producer.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { Producer } from '../client/producer/producer.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Clock, LogFields, Logger } from '../env/env.ts'
 import type { NodeClientOptions } from './node-client.ts'
 
@@ -88,7 +88,7 @@ export class AuditTrail {
 /** A node without an audit trail does without a client. */
 async function openClient(options: NodeClientOptions): Promise<Open> {
   const { NodeClient } = await import('./node-client.ts')
-  const { Producer } = await import('../client/producer.ts')
+  const { Producer } = await import('../client/producer/producer.ts')
   const cluster = new NodeClient(options).open('chronik-audit')
   const producer = new Producer(cluster, {
     lingerMs: LINGER_MS,

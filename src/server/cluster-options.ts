@@ -3,9 +3,9 @@
 
 import { asNodeId } from '../base/brand.ts'
 import { hostPort, isLoopback, isWildcard } from '../base/hosts.ts'
-import { isSameAddress } from '../cluster/membership/member-list.ts'
-import type { PeerAddress } from '../cluster/transport/transport.ts'
-import type { Encryption } from '../cluster/transport/encryption.ts'
+import { isSameAddress } from '../peers/membership/member-list.ts'
+import type { PeerAddress } from '../peers/transport/transport.ts'
+import type { Encryption } from '../peers/transport/encryption.ts'
 import { encrypts, type SecurityProtocol } from '../security/security-protocol.ts'
 
 export interface RaftAddress {

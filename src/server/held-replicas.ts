@@ -5,8 +5,13 @@ import type { LogId, NodeId } from '../base/brand.ts'
 import { minInSyncOf } from '../base/config/topic-configs.ts'
 import { NO_EPOCH } from '../base/epoch-table.ts'
 import { VoterSet } from '../base/voter-set.ts'
-import { logIdOf, METADATA_LOG_DIRECTORY, METADATA_LOG_ID, type MetadataImage } from '../controller/metadata-image.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import {
+  logIdOf,
+  METADATA_LOG_DIRECTORY,
+  METADATA_LOG_ID,
+  type MetadataImage,
+} from '../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { membershipOf } from '../controller/reassignment/membership.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 

@@ -5,9 +5,9 @@ import type { ScalingAdmin } from '../admin/scaling/scaling-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { Broker } from '../broker/broker.ts'
 import type { Suspects } from '../broker/suspects.ts'
-import type { MetadataView } from '../controller/metadata-view.ts'
+import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
-import type { ReplicatedLog } from '../replicated/replicated-log.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 
 export function clusterAdmin(parts: {

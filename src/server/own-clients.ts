@@ -2,7 +2,7 @@
 
 import type { Broker } from '../broker/broker.ts'
 import type { NodeId } from '../base/brand.ts'
-import type { ClusterNode } from '../cluster/cluster-node.ts'
+import type { ClusterNode } from '../peers/cluster-node.ts'
 import type { Env } from '../env/env.ts'
 import { InnerNetwork } from '../env/inner-network.ts'
 import type { Connection } from '../env/network.ts'

@@ -2,8 +2,8 @@
 // resume those that a group owes, and for the figures that only the leader has. A request to this node itself takes no RPC.
 
 import type { NodeId } from '../base/brand.ts'
-import { CallError } from '../cluster/rpc.ts'
-import { CallMethod } from '../cluster/methods.ts'
+import { CallError } from '../peers/rpc.ts'
+import { CallMethod } from '../peers/methods.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../protocol/message.ts'
 import { array, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'

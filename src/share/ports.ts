@@ -3,7 +3,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { NodeId } from '../base/brand.ts'
-import type { Rpc } from '../cluster/rpc.ts'
+import type { Rpc } from '../peers/rpc.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { StoredBytes } from '../storage/store.ts'

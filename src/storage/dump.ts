@@ -26,13 +26,13 @@ import {
   isTransactionalAt,
 } from '../records/batch-header.ts'
 import { markerAt } from '../records/markers.ts'
-import { decodeCheckpoint } from './checkpoint.ts'
-import { decodeSlotHead, FRAME_MAGIC, SLOT_HEAD_BYTES } from './journal-frame.ts'
-import { readFrameAt, type ReadRecord } from './journal-reader.ts'
-import type { LogState } from './log-state.ts'
-import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './segment-index.ts'
+import { decodeCheckpoint } from './journal/checkpoint.ts'
+import { decodeSlotHead, FRAME_MAGIC, SLOT_HEAD_BYTES } from './journal/journal-frame.ts'
+import { readFrameAt, type ReadRecord } from './journal/journal-reader.ts'
+import type { LogState } from './journal/log-state.ts'
+import { OFFSET_ENTRY_BYTES, TIME_ENTRY_BYTES } from './indexes/segment-index.ts'
 import type { StoredHardState } from './store.ts'
-import { TXNINDEX_ENTRY_BYTES, txnIndexEntryAt } from './txnindex-format.ts'
+import { TXNINDEX_ENTRY_BYTES, txnIndexEntryAt } from './indexes/txnindex-format.ts'
 
 /** One line per batch of a `.log` file, and one for the first bytes that are no batch. */
 export function* dumpSegment(bytes: Uint8Array): Generator<string> {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { decodeCheckpoint } from './checkpoint.ts'
+import { decodeCheckpoint } from './journal/checkpoint.ts'
 import { readWholeFile } from './files.ts'
 import { append, create, DIRECTORY, found, World } from './testing/world.ts'
 

@@ -1,16 +1,16 @@
 // Opens a data directory: takes its lock, finds or makes its identity, recovers, and starts the store.
 
 import { isDiskError } from './files.ts'
-import { openDirectory } from './format.ts'
-import { LevelAge } from './level-age.ts'
+import { openDirectory } from './directory/format.ts'
+import { LevelAge } from './directory/level-age.ts'
 import { STORE_DEFAULTS, type StoreEnv, type StoreOptions } from './options.ts'
-import { recover, type Recovered } from './recovery.ts'
-import { ReplacedDirectories } from './replaced-directories.ts'
+import { recover, type Recovered } from './recovery/recovery.ts'
+import { ReplacedDirectories } from './directory/replaced-directories.ts'
 import { LocalStore } from './local-store.ts'
-import { measureSpace } from './space.ts'
+import { measureSpace } from './directory/space.ts'
 import { JournalDamage, StoreError, type Store } from './store.ts'
 import { declareStoreMetrics } from './storage-metrics.ts'
-import { beginAnew, isSuspect } from './suspicion.ts'
+import { beginAnew, isSuspect } from './recovery/suspicion.ts'
 import { DiskError } from '../env/disk.ts'
 
 export type OpenStoreOptions = Pick<StoreOptions, 'directory'> & Partial<StoreOptions>

@@ -7,8 +7,8 @@ import type { Position } from '../base/position.ts'
 import type { EpochStart, EpochTable } from '../base/epoch-table.ts'
 import type { VoterSet } from '../base/voter-set.ts'
 import type { BatchSummary } from '../records/batch-header.ts'
-import type { LevelAge } from './level-age.ts'
-import type { ReplacedDirectories } from './replaced-directories.ts'
+import type { LevelAge } from './directory/level-age.ts'
+import type { ReplacedDirectories } from './directory/replaced-directories.ts'
 
 export interface Store {
   /** Random, durable before `openStore` returned, and never changed: what groups know this data directory by (law R6). */

@@ -3,8 +3,8 @@
 // that never saw the records.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import type { AbortedRange } from '../replicated/older-records.ts'
-import { putTxnIndexEntry, searchTxnIndex, TXNINDEX_ENTRY_BYTES } from '../storage/txnindex-format.ts'
+import type { AbortedRange } from '../replicated-log/remote-log.ts'
+import { putTxnIndexEntry, searchTxnIndex, TXNINDEX_ENTRY_BYTES } from '../storage/indexes/txnindex-format.ts'
 
 /** An entry's stable offset is computed from this list alone: no later entry begins below it. */
 export function encodeAbortedIndex(aborted: readonly AbortedRange[]): Uint8Array {

@@ -4,8 +4,8 @@
 import type { LogId } from '../base/brand.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { TierMetadata } from './clean-metadata.ts'
-import { objectsOfPartition } from './orphans.ts'
+import type { TierMetadata } from './clean/clean-metadata.ts'
+import { objectsOfPartition } from './clean/orphans.ts'
 import { TierLists } from './tier-list.ts'
 import { type ExpectedObject, expectedObjects, objectProblem } from './verify-object.ts'
 

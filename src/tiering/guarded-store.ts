@@ -9,9 +9,9 @@ import {
   ObjectStoreError,
 } from '../objects/object-store.ts'
 import { assert } from '../base/assert.ts'
-import type { DeletionGuard } from './deletion-guard.ts'
+import type { DeletionGuard } from './clean/deletion-guard.ts'
 import type { BucketFence } from './fence/bucket-fence.ts'
-import { madeObject } from './orphan-names.ts'
+import { madeObject } from './clean/orphan-names.ts'
 import { objectProblem } from './verify-object.ts'
 
 /** Of an upload, compared with what the store returns. */

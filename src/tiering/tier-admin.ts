@@ -5,12 +5,12 @@ import { sleepBy } from '../client/client-env.ts'
 import type { Env } from '../env/env.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { CheckJobs } from './check-jobs.ts'
-import type { TierMetadata } from './clean-metadata.ts'
-import type { TierCleaner } from './clean.ts'
+import type { TierMetadata } from './clean/clean-metadata.ts'
+import type { TierCleaner } from './clean/clean.ts'
 import { type DamagedObject, damageOf } from './damage-check.ts'
 import type { BucketFence, FenceStatus } from './fence/bucket-fence.ts'
 import { tieredPartitionOf } from './object-names.ts'
-import type { OrphanPage } from './orphan-check.ts'
+import type { OrphanPage } from './clean/orphan-check.ts'
 
 export interface NamedDamage extends DamagedObject {
   readonly topic: string

@@ -3,7 +3,7 @@
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import type { TransactionMarker } from '../replicated/transaction-ports.ts'
+import type { TransactionMarker } from '../replicated-log/transaction-ports.ts'
 import { shortened } from '../security/audit.ts'
 import type { RetryClock } from './retry-clock.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'

@@ -6,7 +6,7 @@ import type { Counter } from '../base/metrics/registry.ts'
 import type { Env, Timer } from '../env/env.ts'
 import { Turns } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { UnendedTransaction } from '../replicated/transaction-ports.ts'
+import type { UnendedTransaction } from '../replicated-log/transaction-ports.ts'
 import type { LocalParticipant, TransactionCluster } from './transaction-cluster.ts'
 import { isNotHeld, type TransactionInquiries } from './transaction-inquiries.ts'
 

@@ -2,8 +2,8 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
-import type { Leader } from '../replicated/replicated-log.ts'
-import type { TransactionParticipant } from '../replicated/transaction-ports.ts'
+import type { Leader } from '../replicated-log/replicated-log.ts'
+import type { TransactionParticipant } from '../replicated-log/transaction-ports.ts'
 
 export interface LocalParticipant {
   readonly topic: string

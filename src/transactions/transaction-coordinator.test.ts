@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RETIRED_PRODUCER_IDS_FROM } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { isPositionBelow } from '../replicated/transaction-ports.ts'
+import { isPositionBelow } from '../replicated-log/transaction-ports.ts'
 import { unpackPartitions } from './partition-set.ts'
 import { coordinatorRig, PartitionDouble } from './testing/coordinator-rig.ts'
 

@@ -6,7 +6,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { INQUIRY_RPC, type TransactionInquiry, type TransactionInquiryResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
-import type { TransactionShard } from './transaction-shard.ts'
+import type { TransactionShard } from './transaction-partition.ts'
 import type { ProducerInPartition } from './transitions.ts'
 
 export interface TransactionInquiriesOptions {

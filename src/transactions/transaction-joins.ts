@@ -1,14 +1,18 @@
 // Both ends of a join: the leader of a partition asks, and the transaction's coordinator adds or verifies the partition.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { Route } from '../replicated/shard-router.ts'
-import type { TransactionJoin, TransactionJoinPort, TransactionJoinResult } from '../replicated/transaction-ports.ts'
+import type { Route } from '../replicated-log/partition-router.ts'
+import type {
+  TransactionJoin,
+  TransactionJoinPort,
+  TransactionJoinResult,
+} from '../replicated-log/transaction-ports.ts'
 import { packPartitions } from './partition-set.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { JOIN_RPC, type JoinRpcResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
-import type { TransactionShard } from './transaction-shard.ts'
+import type { TransactionShard } from './transaction-partition.ts'
 import type { TransitionResult } from './transition-queue.ts'
 
 export interface TransactionJoinsOptions {

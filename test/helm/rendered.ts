@@ -1,9 +1,9 @@
 // What the chart made of some values, as Kubernetes understood it, and what a node would make of that.
 
 import assert from 'node:assert/strict'
-import { gather } from '../../src/cli/options-gather.ts'
-import { type StartOptions, startOptions } from '../../src/cli/options-start.ts'
-import { tomlIn } from '../../src/cli/toml-file.ts'
+import { gather } from '../../src/cli/options/gather.ts'
+import { type StartOptions, startOptions } from '../../src/cli/options/start.ts'
+import { tomlIn } from '../../src/cli/options/toml-file.ts'
 
 interface Metadata {
   readonly name: string

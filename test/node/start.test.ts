@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
-import { QUICKSTART_TOPIC, quickstarts } from '../../src/cli/quickstart.ts'
+import { QUICKSTART_TOPIC, quickstarts } from '../../src/cli/start/quickstart.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { killAll, root, startNode, withoutRunner } from './node-process.ts'
 

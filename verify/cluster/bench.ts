@@ -3,7 +3,7 @@
 
 import { appendFileSync } from 'node:fs'
 import path from 'node:path'
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { Failure } from '../../src/base/failure.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { kafkaLibraries } from '../../test/compat/install.ts'

@@ -3,7 +3,7 @@
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
-import { fetchCommitted, type CommittedOffset } from '../../src/client/group-offsets.ts'
+import { fetchCommitted, type CommittedOffset } from '../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'

@@ -3,8 +3,8 @@
 
 import { Cluster } from '../../src/client/cluster.ts'
 import type { ClientEnv } from '../../src/client/client-env.ts'
-import { ProduceError } from '../../src/client/produce-batch.ts'
-import { Producer } from '../../src/client/producer.ts'
+import { ProduceError } from '../../src/client/producer/produce-batch.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
 import type { Body, Recorder } from '../../src/chaos/history/recorder.ts'
 import { crcOf } from '../../src/chaos/history/tokens.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'

@@ -23,6 +23,7 @@ import type { Mutant } from './find-mutants.ts'
 import { describeKiller, formatKillers, parseKillers, type Killer, type Killers } from './killers.ts'
 import { readMutants, ROOT } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
+import { selectFiles } from './select-files.ts'
 import { TARGETS, type Stage, type Target } from './targets.ts'
 
 const TEST = /\.test\.ts$/
@@ -144,12 +145,9 @@ async function runUnitTests(
   stage: Extract<Stage, { kind: 'unit' }>,
   { only }: { readonly only?: { readonly file: string; readonly test?: string } },
 ): Promise<Failure | undefined> {
-  const all: string[] = []
-  for (const { folder, only: wanted } of stage.tests) {
-    const names = (await readdir(join(tree, folder))).toSorted()
-    all.push(...names.filter((name) => wanted.test(name)).map((name) => join(folder, name)))
-  }
-  const tests = all.filter((path) => TEST.test(path) && (only === undefined || path.endsWith(`/${only.file}`)))
+  const tests = selectFiles(tree, stage.tests).filter(
+    (path) => TEST.test(path) && (only === undefined || path.endsWith(`/${only.file}`)),
+  )
   if (tests.length === 0) return undefined
   const escaped = only?.test?.replaceAll(/[.*+?^${}()|[\]\\/]/g, '\\$&')
   const pattern = escaped === undefined ? stage.named : `^${escaped}$`

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
 import { describe, test } from 'node:test'
 import { addedLines } from './changed-lines.ts'
 import { parseKillers } from './killers.ts'
 import { readMutants, ROOT } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
+import { selectFiles } from './select-files.ts'
 import { TARGETS } from './targets.ts'
 
 describe('mutants that no test can tell from the original', () => {
@@ -27,9 +28,8 @@ test('a diff selects the lines that it adds or replaces, and none for a deletion
 
 for (const [name, { stages }] of Object.entries(TARGETS)) {
   test(`the killers of ${name} name only test files that its stages run`, () => {
-    const files = stages
-      .flatMap((stage) => (stage.kind === 'unit' ? stage.tests : []))
-      .flatMap(({ folder, only }) => readdirSync(join(ROOT, folder)).filter((file) => only.test(file)))
+    const tests = stages.flatMap((stage) => (stage.kind === 'unit' ? stage.tests : []))
+    const files = selectFiles(ROOT, tests).map((path) => basename(path))
     const text = readFileSync(join(import.meta.dirname, `killers-${name}.txt`), 'utf8')
     const named = [...parseKillers(text).values()].flatMap((one) => (one.kind === 'unit' ? one.file : []))
     assert.deepEqual(

@@ -1,20 +1,15 @@
 // All mutants of a target, read from its sources.
 
-import { readdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { findMutants, type Mutant } from './find-mutants.ts'
+import { selectFiles } from './select-files.ts'
 import type { Target } from './targets.ts'
 
 export const ROOT = join(import.meta.dirname, '..', '..')
 
 export async function readMutants({ sources, rules }: Target): Promise<Mutant[]> {
-  const paths: string[] = []
-  for (const { folder, only } of sources) {
-    const names = (await readdir(join(ROOT, folder))).filter(
-      (name) => name.endsWith('.ts') && !name.endsWith('.test.ts') && only.test(name),
-    )
-    paths.push(...names.toSorted().map((name) => join(folder, name)))
-  }
+  const paths = selectFiles(ROOT, sources).filter((path) => !path.endsWith('.test.ts'))
   const sourcesRead = paths.map(async (path) => findMutants(path, await readFile(join(ROOT, path), 'utf8'), rules))
   const mutants = (await Promise.all(sourcesRead)).flat()
   const pathOf = new Map<string, string>()

@@ -1,5 +1,6 @@
 // What can be taken apart: which files, which places in them, and which tests are to notice.
 
+import type { Selection } from './select-files.ts'
 import { EQUIVALENT_RAFT, EQUIVALENT_STORAGE } from './equivalent.ts'
 
 /** Which places of a source file are broken, and how. */
@@ -22,8 +23,7 @@ export interface Rules {
 export type Stage =
   | {
       readonly kind: 'unit'
-      /** Folder, and which of its tests. */
-      readonly tests: readonly { readonly folder: string; readonly only: RegExp }[]
+      readonly tests: readonly Selection[]
       /** Of the tests, only those; all if it is left out. */
       readonly named?: string
       readonly environment?: Readonly<Record<string, string>>
@@ -34,7 +34,7 @@ export type Stage =
   | { readonly kind: 'fuzz'; readonly timeoutMs: number }
 
 export interface Target {
-  readonly sources: readonly { readonly folder: string; readonly only: RegExp }[]
+  readonly sources: readonly Selection[]
   /** What a mutated tree has as copies; the rest is links. */
   readonly copies: readonly string[]
   readonly rules: Rules
@@ -44,7 +44,7 @@ export interface Target {
 
 const STORAGE: Target = {
   // Not what only prints a stopped store's files, or breaks them for a test.
-  sources: [{ folder: 'src/storage', only: /^(?!dump|damage-journal)/ }],
+  sources: [{ folder: 'src/storage', only: /^(?!dump|recovery\/damage-journal)/ }],
   copies: ['src/storage', 'verify/storage'],
   rules: {
     // Without them something is not on the disk when it must be, or is there when it must not, or is not checked.
@@ -92,20 +92,19 @@ const STORAGE: Target = {
 }
 
 /** Not what only moves bytes between nodes. */
-const CLUSTER = /^(?!(rpc|frame-kinds|methods)\.)/
-const REPLICATION = /^(?!(descriptor|group-codec|group-id|options|observer)\.)/
+const PEERS = /^(?!(rpc|frame-kinds|methods)\.)[^/]+$/
+const REPLICATION = /^(?!(group\/(descriptor|group-codec|group-id)|options|observer)\.)/
 
 const RAFT: Target = {
   sources: [
     { folder: 'src/raft', only: /^/ },
     { folder: 'src/replication', only: REPLICATION },
-    { folder: 'src/replication/batched', only: /^/ },
-    { folder: 'src/cluster', only: CLUSTER },
-    { folder: 'src/cluster/liveness', only: /^(?!heartbeat|liveness-options)/ },
+    { folder: 'src/peers', only: PEERS },
+    { folder: 'src/peers/liveness', only: /^(?!heartbeat|liveness-options)/ },
     // These keep the order of a lane, and decide when the memory of a batched frame is reused.
-    { folder: 'src/cluster/transport', only: /^(?:frame-builder|send-queue)\./ },
+    { folder: 'src/peers/transport', only: /^(?:frame-builder|send-queue)\./ },
   ],
-  copies: ['src/raft', 'src/cluster', 'src/replication'],
+  copies: ['src/raft', 'src/peers', 'src/replication'],
   rules: {
     calls: new Set([
       'saveHardState',
@@ -184,22 +183,21 @@ const RAFT: Target = {
       kind: 'unit',
       tests: [
         { folder: 'src/replication', only: /^(?!multiraft)/ },
-        { folder: 'src/replication/batched', only: /^/ },
-        { folder: 'src/cluster', only: /^/ },
+        { folder: 'src/peers', only: /^[^/]+$/ },
       ],
-      files: /^src\/(?:replication|replication\/batched|cluster)\/[^/]+$/,
+      files: /^src\/(?:replication\/|peers\/[^/]+$)/,
       timeoutMs: 40_000,
     },
     {
       kind: 'unit',
-      tests: [{ folder: 'src/cluster/liveness', only: /^/ }],
-      files: /^src\/cluster\/liveness\//,
+      tests: [{ folder: 'src/peers/liveness', only: /^/ }],
+      files: /^src\/peers\/liveness\//,
       timeoutMs: 60_000,
     },
     {
       kind: 'unit',
-      tests: [{ folder: 'src/cluster/transport', only: /^(?:frame-builder|send-queue)\./ }],
-      files: /^src\/cluster\/transport\//,
+      tests: [{ folder: 'src/peers/transport', only: /^(?:frame-builder|send-queue)\./ }],
+      files: /^src\/peers\/transport\//,
       timeoutMs: 10_000,
     },
     {
@@ -213,13 +211,13 @@ const RAFT: Target = {
     {
       kind: 'unit',
       tests: [{ folder: 'src/replication', only: /^multiraft-node/ }],
-      files: /^src\/(?:replication\/multiraft|cluster\/cluster-node)/,
+      files: /^src\/(?:replication\/multiraft|peers\/cluster-node)/,
       timeoutMs: 90_000,
     },
     {
       kind: 'unit',
       tests: [{ folder: 'src/replication', only: /^multiraft\./ }],
-      files: /^src\/(?:replication\/multiraft|cluster\/cluster-node)/,
+      files: /^src\/(?:replication\/multiraft|peers\/cluster-node)/,
       timeoutMs: 120_000,
     },
   ],

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { releasedSources } from './checkout.ts'
 import * as today from './formats/all.ts'
-import { FIRST_RELEASE, type Release, RELEASE_0_2 } from './releases.ts'
+import type { Release } from './releases.ts'
 
 export type Tables = typeof today
 
@@ -14,32 +14,23 @@ export interface BothBuilds {
   readonly released: Tables
 }
 
-type Replacements = readonly (readonly [today: RegExp, released: string])[]
+/** The names that exports had in released builds, by today's name. */
+const FORMER_NAMES: Readonly<Record<string, string>> = { Rpc: 'Calls', DiskHealth: 'Fitness' }
 
-/** Modules and classes that had other names up to version 0.2.0. */
-const RENAMED: Replacements = [
-  [/\{ Rpc \}(.*)\/rpc\.ts/g, '{ Calls as Rpc }$1/calls.ts'],
-  [/\{ DiskHealth \}(.*)\/disk-health\.ts/g, '{ Fitness as DiskHealth }$1/fitness.ts'],
-]
+const SOURCE_IMPORT = /^import (type )?\{([^}]*)\} from '((?:\.\.\/)+src\/)([^']+)'$/gm
 
-/** Where a module lay in the first release, by where it lies today: the first that fits counts. */
-const MOVED: Replacements = [
-  [/\/src\/cluster\/frame-kinds\.ts/g, '/src/multiraft/frames.ts'],
-  [/\/src\/replication\/lost-groups\.ts/g, '/src/server/lost-groups.ts'],
-  [/\/src\/admin\/metrics\//g, '/src/server/metrics/'],
-  [/\/src\/admin\/watch\/watching\.ts/g, '/src/server/watch/watching.ts'],
-  [/\/src\/(?:cluster|replication)\//g, '/src/multiraft/'],
-]
-
-/** What the tables import is found from where they lie, so that a copy of them beside the released sources uses those. */
+/** Loads a copy of the tables whose imports name the released build's modules. */
 export async function bothBuilds(release: Release): Promise<BothBuilds> {
   const beside = path.dirname(releasedSources(release))
   const copy = mkdtempSync(path.join(beside, 'formats-'))
   try {
     const tables = path.join(copy, 'released', 'formats')
     cpSync(path.join(import.meta.dirname, 'formats'), tables, { recursive: true })
-    const replacements = replacementsFor(release)
-    for (const name of readdirSync(tables)) findReleased(path.join(tables, name), replacements)
+    const modules = modulesByExport(releasedSources(release))
+    for (const name of readdirSync(tables)) {
+      const file = path.join(tables, name)
+      writeFileSync(file, withReleasedImports(readFileSync(file, 'utf8'), modules))
+    }
     const loaded: unknown = await import(pathToFileURL(path.join(tables, 'all.ts')).href)
     return { today, released: loaded as Tables }
   } finally {
@@ -47,13 +38,39 @@ export async function bothBuilds(release: Release): Promise<BothBuilds> {
   }
 }
 
-function replacementsFor(release: Release): Replacements {
-  if (release === FIRST_RELEASE) return [...RENAMED, ...MOVED]
-  return release === RELEASE_0_2 ? RENAMED : []
+/** The modules that export each name, relative to `sources`. */
+function modulesByExport(sources: string): Map<string, string[]> {
+  const modules = new Map<string, string[]>()
+  for (const file of readdirSync(sources, { recursive: true, encoding: 'utf8' })) {
+    if (!file.endsWith('.ts')) continue
+    const text = readFileSync(path.join(sources, file), 'utf8')
+    for (const [, name = ''] of text.matchAll(/^export (?:async |abstract )*(?:class|const|function\*?) (\w+)/gm)) {
+      modules.set(name, [...(modules.get(name) ?? []), file])
+    }
+  }
+  return modules
 }
 
-function findReleased(table: string, replacements: Replacements): void {
-  let text = readFileSync(table, 'utf8')
-  for (const [today, released] of replacements) text = text.replace(today, released)
-  writeFileSync(table, text)
+/** Finds each imported value by its name, so that moving a module needs no change here. The path decides among namesakes. */
+function withReleasedImports(table: string, modules: ReadonlyMap<string, readonly string[]>): string {
+  return table.replace(
+    SOURCE_IMPORT,
+    (_, typeOnly: string | undefined, names: string, sources: string, from: string) => {
+      const specifiers = typeOnly ? [] : names.split(',').map((specifier) => specifier.trim())
+      const imports = specifiers
+        .filter((specifier) => specifier !== '' && !specifier.startsWith('type '))
+        .map((specifier) => {
+          const [name = '', local = name] = specifier.split(' as ')
+          const exported = modules.has(name) ? name : (FORMER_NAMES[name] ?? name)
+          const all = modules.get(exported) ?? []
+          const namesakes = all.length > 1 ? all.filter((one) => path.basename(one) === path.basename(from)) : all
+          const [file, other] = all.includes(from) ? [from] : namesakes
+          if (file === undefined || other !== undefined) {
+            throw new Error(`the released build has ${all.length} exports named ${name}: see FORMER_NAMES`)
+          }
+          return `import { ${exported} as ${local} } from '${sources}${file}'`
+        })
+      return imports.join('\n')
+    },
+  )
 }

@@ -1,6 +1,6 @@
 // What was noted of a fixture's records beside what is read now.
 
-import type { ConsumedRecord } from '../../src/client/consumer.ts'
+import type { ConsumedRecord } from '../../src/client/consumer/consumer.ts'
 import { type Fixture, notedHeaders, type NotedRecord, textOf } from './fixture.ts'
 
 export interface Differences {

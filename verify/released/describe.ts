@@ -1,7 +1,7 @@
 // What a cluster says of itself: topics, and the configs that were set.
 
-import { describeConfig } from '../../src/client/admin-configs.ts'
-import { listTopics } from '../../src/client/admin-topics.ts'
+import { describeConfig } from '../../src/client/admin/configs.ts'
+import { listTopics } from '../../src/client/admin/topics.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import type { NotedState, NotedTopic } from './fixture.ts'

@@ -8,12 +8,12 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import type { ListedQuotas } from '../../src/client/admin-quotas.ts'
-import type { ListedUser } from '../../src/client/admin-users.ts'
-import type { CommittedOffset, OffsetCommitter } from '../../src/client/group-offsets.ts'
-import type { ProducerIdentity } from '../../src/client/produce-batch.ts'
+import type { ListedQuotas } from '../../src/client/admin/quotas.ts'
+import type { ListedUser } from '../../src/client/admin/users.ts'
+import type { CommittedOffset, OffsetCommitter } from '../../src/client/consumer/group-offsets.ts'
+import type { ProducerIdentity } from '../../src/client/producer/produce-batch.ts'
 import type { LogRecord } from '../../src/records/read.ts'
-import type { AccessRule } from '../../src/security/access-rule.ts'
+import type { AccessRule } from '../../src/security/acl-binding.ts'
 import { pack, unpack } from './packing.ts'
 
 export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')

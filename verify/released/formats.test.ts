@@ -14,8 +14,8 @@
 
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import type { MetadataRecord } from '../../src/controller/metadata-records.ts'
-import { forOlderBuilds } from '../../src/controller/older-configs.ts'
+import type { MetadataRecord } from '../../src/controller/metadata/metadata-records.ts'
+import { forOlderBuilds } from '../../src/controller/metadata/older-configs.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
 import { type BothBuilds, bothBuilds, type Tables } from './both-builds.ts'
 import { whyMissing } from './checkout.ts'

@@ -1,7 +1,7 @@
 // Node 1 of one build calls nodes of another, and everything that either says is kept.
 
 import { asNodeId, type NodeId } from '../../src/base/brand.ts'
-import { ManualTimers } from '../../src/cluster/testing/manual-timers.ts'
+import { ManualTimers } from '../../src/peers/testing/manual-timers.ts'
 import type { Tables } from './both-builds.ts'
 
 type Rpc = InstanceType<Tables['Rpc']>

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Level } from '../../src/base/format-level.ts'
-import { listReassignments, reassignPartitions } from '../../src/client/admin-reassignments.ts'
+import { listReassignments, reassignPartitions } from '../../src/client/admin/reassignments.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'

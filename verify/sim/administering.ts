@@ -1,9 +1,9 @@
 // Simulated administration: changes the lasting topic, asks about everything, and checks what was served before.
 
-import { alterConfig, describeConfig } from '../../src/client/admin-configs.ts'
-import { deleteRecordsBefore, growTopic, listTopics } from '../../src/client/admin-topics.ts'
+import { alterConfig, describeConfig } from '../../src/client/admin/configs.ts'
+import { deleteRecordsBefore, growTopic, listTopics } from '../../src/client/admin/topics.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
-import { fetchCommitted } from '../../src/client/group-offsets.ts'
+import { fetchCommitted } from '../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { throwIfError } from '../../src/client/client-error.ts'
 import { initProducerId } from '../../src/protocol/messages/init-producer-id.ts'

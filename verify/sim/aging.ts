@@ -1,7 +1,7 @@
 // A client that writes much to topics whose older records go into the bucket, and sends again what went from every disk. Some of them
 // expire, some topics are tiered no longer after a while, and some are deleted.
 
-import { alterConfig } from '../../src/client/admin-configs.ts'
+import { alterConfig } from '../../src/client/admin/configs.ts'
 import { tieredConfigs } from './bucket.ts'
 import { createWith, removeTopic } from './churning.ts'
 import { makeProducer, produce } from './producing.ts'

@@ -1,6 +1,6 @@
 // Planted bugs in the frames that carry the appends and acknowledgements of many groups.
 
-import { FrameKind } from '../../src/cluster/frame-kinds.ts'
+import { FrameKind } from '../../src/peers/frame-kinds.ts'
 import { FreshBatches } from '../../src/replication/batched/fresh-batches.ts'
 import { GroupIndex } from '../../src/replication/batched/group-index.ts'
 import { MultiRaft } from '../../src/replication/multiraft.ts'

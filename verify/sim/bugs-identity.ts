@@ -2,13 +2,13 @@
 // passes for what it is not, a message of an epoch that is over.
 
 import { asLeaderEpoch, asOffset } from '../../src/base/brand.ts'
-import { METADATA_LOG_ID } from '../../src/controller/metadata-image.ts'
-import { ClusterNode } from '../../src/cluster/cluster-node.ts'
-import { Formation } from '../../src/cluster/formation.ts'
-import { RaftGroup } from '../../src/replication/group.ts'
+import { METADATA_LOG_ID } from '../../src/controller/metadata/metadata-image.ts'
+import { ClusterNode } from '../../src/peers/cluster-node.ts'
+import { Formation } from '../../src/peers/formation.ts'
+import { RaftGroup } from '../../src/replication/group/group.ts'
 import { MultiRaft } from '../../src/replication/multiraft.ts'
 import { Raft } from '../../src/raft/raft.ts'
-import { Log } from '../../src/storage/log.ts'
+import { Log } from '../../src/storage/log/log.ts'
 import { withDisk } from './bugs-disk.ts'
 import type { Bug } from './bugs.ts'
 import { replace, replaceGetter } from './replace.ts'

@@ -2,7 +2,7 @@
 // said of their producers.
 
 import { Raft } from '../../src/raft/raft.ts'
-import { OutgoingInstalls } from '../../src/replication/outgoing-installs.ts'
+import { OutgoingInstalls } from '../../src/replication/catch-up/outgoing-installs.ts'
 import { withFile, withFiles } from './bugs-disk.ts'
 import type { Bug } from './bugs.ts'
 import { replace } from './replace.ts'

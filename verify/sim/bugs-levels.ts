@@ -2,7 +2,7 @@
 
 import { KNOWN_LEVELS } from '../../src/base/format-level.ts'
 import { VERSION } from '../../src/base/version.ts'
-import { PeerLevels } from '../../src/cluster/peer-levels.ts'
+import { PeerLevels } from '../../src/peers/peer-levels.ts'
 import type { Bug } from './bugs.ts'
 import { replace } from './replace.ts'
 

@@ -2,7 +2,7 @@
 
 import { asOffset } from '../../src/base/brand.ts'
 import type { Connection, Network } from '../../src/env/network.ts'
-import { LogTail } from '../../src/storage/log-tail.ts'
+import { LogTail } from '../../src/storage/cache/log-tail.ts'
 import type { Bug } from './bugs.ts'
 import { replace } from './replace.ts'
 

@@ -1,7 +1,7 @@
 // Planted errors of what idempotent producers are told while their batches are refused for a moment.
 
-import { MissingBatches } from '../../src/partition/missing-batches.ts'
-import { RaftLog } from '../../src/replicated/raft-log.ts'
+import { MissingBatches } from '../../src/partition/producers/missing-batches.ts'
+import { RaftLog } from '../../src/replicated-log/raft-log.ts'
 import type { Bug } from './bugs.ts'
 import { replace, replaceGetter } from './replace.ts'
 

@@ -1,6 +1,6 @@
 // A planted error of nodes that are told to stop.
 
-import { Leaving } from '../../src/server/leaving.ts'
+import { Leaving } from '../../src/server/controlled-shutdown.ts'
 import type { Bug } from './bugs.ts'
 import { replace } from './replace.ts'
 

@@ -1,11 +1,11 @@
 // A simulated client that makes topics, writes to them, deletes them and makes them again under the same name. It alone uses
 // them, so it knows what each incarnation may hold. After anything unsure it takes a new name: what it asked for may still happen.
 
-import { createTopic, deleteTopic } from '../../src/client/admin-topics.ts'
+import { createTopic, deleteTopic } from '../../src/client/admin/topics.ts'
 import { Coordinator } from '../../src/client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../src/client/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../src/client/consumer/group-offsets.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
-import type { Producer } from '../../src/client/producer.ts'
+import type { Producer } from '../../src/client/producer/producer.ts'
 import type { SeenRecord } from '../../src/chaos/history/history.ts'
 import { tieredConfigs } from './bucket.ts'
 import { ask, existenceOf, incarnationOf, list } from './administering.ts'

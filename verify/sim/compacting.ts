@@ -1,8 +1,8 @@
 // A simulated client that writes and deletes a few keys of a compacted topic, again and again, and what must hold of them on each
 // replica in the end: of each key the newest record counts, and none that was deleted comes back (law R10).
 
-import { createTopic, listTopics } from '../../src/client/admin-topics.ts'
-import { ProduceError } from '../../src/client/produce-batch.ts'
+import { createTopic, listTopics } from '../../src/client/admin/topics.ts'
+import { ProduceError } from '../../src/client/producer/produce-batch.ts'
 import type { Offset } from '../../src/base/brand.ts'
 import { crc32c } from '../../src/base/crc32c.ts'
 import type { ObservedGroup } from '../../src/replication/observer.ts'

@@ -1,8 +1,8 @@
 // Simulated consumers: assigned ones, which seek now and then, and members of a group, which commit.
 
-import { Consumer, type Assigned, type ConsumedRecord } from '../../src/client/consumer.ts'
+import { Consumer, type Assigned, type ConsumedRecord } from '../../src/client/consumer/consumer.ts'
 import { KafkaError, RequestError } from '../../src/client/client-error.ts'
-import { GroupConsumer } from '../../src/client/group-consumer.ts'
+import { GroupConsumer } from '../../src/client/consumer/group-consumer.ts'
 import type { SeenRecord } from '../../src/chaos/history/history.ts'
 import { crcOf, tokenOf } from '../../src/chaos/history/tokens.ts'
 import { attempt, GROUP, pause, placeOf, TOPIC, type Client } from './world.ts'

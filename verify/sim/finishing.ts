@@ -1,8 +1,8 @@
 // The end of a seed: after everything is healed, whoever works must get something done within a bounded time; then the
 // producers end, the group catches up, and a fresh client reads everything.
 
-import { listTopics } from '../../src/client/admin-topics.ts'
-import { GroupConsumer } from '../../src/client/group-consumer.ts'
+import { listTopics } from '../../src/client/admin/topics.ts'
+import { GroupConsumer } from '../../src/client/consumer/group-consumer.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { retrying } from '../../src/client/retrying.ts'
 import { fetchRaw } from '../../src/chaos/clients/reading.ts'

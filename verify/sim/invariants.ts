@@ -4,9 +4,9 @@
 import type { LogId } from '../../src/base/brand.ts'
 import type { EpochStart } from '../../src/base/epoch-table.ts'
 import { comparePositions, type Position } from '../../src/base/position.ts'
-import type { MetadataImage } from '../../src/controller/metadata-image.ts'
-import type { MetadataView } from '../../src/controller/metadata-view.ts'
-import type { GroupMessage } from '../../src/replication/group-codec.ts'
+import type { MetadataImage } from '../../src/controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../src/controller/metadata/metadata-view.ts'
+import type { GroupMessage } from '../../src/replication/group/group-codec.ts'
 import type { GroupObserver, ObservedGroup } from '../../src/replication/observer.ts'
 import type { Problem, ProblemName } from './problems.ts'
 

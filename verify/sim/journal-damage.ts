@@ -3,7 +3,7 @@
 
 import type { SimHost } from '../../src/env/sim/sim-host.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
-import { placeToDamage, type FileBytes } from '../../src/storage/damage-journal.ts'
+import { placeToDamage, type FileBytes } from '../../src/storage/recovery/damage-journal.ts'
 
 const BIT = 4
 

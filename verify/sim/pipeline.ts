@@ -10,7 +10,7 @@
 // In a new epoch both number all that is not acknowledged from 0, though some of it may be in the log.
 
 import type { TopicPartition } from '../../src/client/partition-offsets.ts'
-import type { ProduceBatch, ProducerIdentity } from '../../src/client/produce-batch.ts'
+import type { ProduceBatch, ProducerIdentity } from '../../src/client/producer/produce-batch.ts'
 import { sequencePlus } from '../../src/records/batch-header.ts'
 import type { BatchOptions } from '../../src/records/build.ts'
 

@@ -2,11 +2,11 @@
 // careful. So whatever a node wrongly answers does what it would do to users: their records stand in the log twice, or in another order.
 
 import type { Timer } from '../../src/env/env.ts'
-import { ProduceBatch, type Produced } from '../../src/client/produce-batch.ts'
-import { ProduceSender, type SendOutcome } from '../../src/client/produce-sender.ts'
-import { IdentitySource } from '../../src/client/producer-identity.ts'
-import type { ProducerOptions } from '../../src/client/producer-options.ts'
-import type { ProducerRecord } from '../../src/client/producer-placement.ts'
+import { ProduceBatch, type Produced } from '../../src/client/producer/produce-batch.ts'
+import { ProduceSender, type SendOutcome } from '../../src/client/producer/produce-sender.ts'
+import { IdentitySource } from '../../src/client/producer/producer-identity.ts'
+import type { ProducerOptions } from '../../src/client/producer/producer-options.ts'
+import type { ProducerRecord } from '../../src/client/producer/producer-placement.ts'
 import { Pipeline, type Manner } from './pipeline.ts'
 import { attempt, type Client } from './world.ts'
 

@@ -1,7 +1,7 @@
 // What one seed will do: its clients and its faults, drawn before anything runs, so that leaving out one fault leaves the
 // others as they were.
 
-import type { Encryption } from '../../src/cluster/transport/encryption.ts'
+import type { Encryption } from '../../src/peers/transport/encryption.ts'
 import type { Prng } from '../../src/env/sim/prng.ts'
 import type { Codec } from '../../src/records/codecs.ts'
 import { CODECS } from '../../src/records/codecs.ts'

@@ -1,10 +1,10 @@
 // Simulated producers: idempotent or not, alone or pipelined, with small records and with batches large enough to go
 // straight to a segment.
 
-import { Producer } from '../../src/client/producer.ts'
-import type { ProducerRecord } from '../../src/client/producer-placement.ts'
-import { ProduceError } from '../../src/client/produce-batch.ts'
-import { PRODUCER_DEFAULTS, type ProducerOptions } from '../../src/client/producer-options.ts'
+import { Producer } from '../../src/client/producer/producer.ts'
+import type { ProducerRecord } from '../../src/client/producer/producer-placement.ts'
+import { ProduceError } from '../../src/client/producer/produce-batch.ts'
+import { PRODUCER_DEFAULTS, type ProducerOptions } from '../../src/client/producer/producer-options.ts'
 import type { CallOutcome, Produce, SentRecord } from '../../src/chaos/history/history.ts'
 import { FIRST_RELEASE } from '../released/releases.ts'
 import { PipeliningProducer } from './pipelining.ts'

@@ -1,7 +1,7 @@
 // A simulated client that sends a batch again long after it was acknowledged, as one does whose answer was lost: whoever leads by
 // then must know it, though its record may be deleted by now. It alone writes to its topic, batch by batch.
 
-import { deleteRecordsBefore } from '../../src/client/admin-topics.ts'
+import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
 import { isTransient, KafkaError, throwIfError } from '../../src/client/client-error.ts'
 import { retrying } from '../../src/client/retrying.ts'
 import { ErrorCode } from '../../src/protocol/error-codes.ts'

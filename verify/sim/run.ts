@@ -1,7 +1,7 @@
 // Runs one seed: a node and its clients in one simulated world, faults while they work, a healing, and then the checks. The
 // seed decides everything: the same seed gives the same trace.
 
-import { createTopic } from '../../src/client/admin-topics.ts'
+import { createTopic } from '../../src/client/admin/topics.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
 import { checkHistory } from '../../src/chaos/history/check.ts'
 import type { History, HistoryOperation } from '../../src/chaos/history/history.ts'

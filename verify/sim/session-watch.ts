@@ -2,7 +2,7 @@
 // offset only grow, so a session must have reported at least what an earlier sessionless fetch saw.
 
 import { KafkaError, RequestError, throwIfError } from '../../src/client/client-error.ts'
-import { type FetchedPlace, type FetchPlace, FetchSession, placeKey } from '../../src/client/fetch-session.ts'
+import { type FetchedPlace, type FetchPlace, FetchSession, placeKey } from '../../src/client/consumer/fetch-session.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import type { NetAddress } from '../../src/env/network.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'

@@ -3,8 +3,8 @@
 
 import { asLogId, type LogId } from '../../src/base/brand.ts'
 import type { TierState } from '../../src/base/tier-state.ts'
-import type { MetadataImage } from '../../src/controller/metadata-image.ts'
-import type { MetadataView } from '../../src/controller/metadata-view.ts'
+import type { MetadataImage } from '../../src/controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../src/controller/metadata/metadata-view.ts'
 import { PROBE_FOLDER } from '../../src/objects/checked-store.ts'
 import type { SimS3 } from '../../src/objects/testing/sim-s3.ts'
 import { baseOffsetAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../src/records/batch-header.ts'

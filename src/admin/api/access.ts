@@ -1,6 +1,6 @@
 // Who calls the HTTP API is held to the same rights as who speaks the Kafka protocol, by the same authorizer.
 
-import { operationName } from '../../security/access-rule.ts'
+import { operationName } from '../../security/acl-binding.ts'
 import { type Asker, type Authorizer, quietly } from '../../security/authorizer.ts'
 import { type AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 import type { CallerVisit } from '../callers/visit.ts'

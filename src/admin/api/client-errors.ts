@@ -1,7 +1,7 @@
 // What went wrong between the API and the brokers, in the API's words.
 
 import { KafkaError, RequestError } from '../../client/client-error.ts'
-import { ProduceError } from '../../client/produce-batch.ts'
+import { ProduceError } from '../../client/producer/produce-batch.ts'
 import { TooManyPartsError } from '../../records/read.ts'
 import { ApiError, statusOfError } from '../errors.ts'
 

@@ -1,9 +1,9 @@
 // The position of one group in each of its partitions: committed offsets, or for a share group its start offsets and delivery figures.
 
-import { partitionsWithoutCommit, unstartedQueue } from '../../client/admin-groups.ts'
+import { partitionsWithoutCommit, unstartedQueue } from '../../client/admin/groups.ts'
 import type { Coordinator } from '../../client/coordinator.ts'
-import type { DescribedGroup } from '../../client/group-descriptions.ts'
-import { fetchCommitted } from '../../client/group-offsets.ts'
+import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
+import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets } from '../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../env/turns.ts'

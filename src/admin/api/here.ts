@@ -1,7 +1,7 @@
 // What the operations work with: the node's own view of its cluster, and the Kafka protocol, which every node speaks.
 
 import type { Cluster } from '../../client/cluster.ts'
-import type { Producer } from '../../client/producer.ts'
+import type { Producer } from '../../client/producer/producer.ts'
 import type { Timers } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import type { NetAddress } from '../../env/network.ts'
@@ -11,7 +11,7 @@ import type { ClusterAdmin } from '../cluster-admin.ts'
 import type { LinkedTopics } from '../linked-topics.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
-import type { RegistryService } from '../../registry/registry-service.ts'
+import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { Asker } from '../../security/authorizer.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { Feed } from '../watch/feed.ts'

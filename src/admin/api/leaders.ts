@@ -2,7 +2,7 @@
 
 import type { BrokerConnection } from '../../client/connection.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
-import { type Isolation, ISOLATION_CODES } from '../../client/consumer-options.ts'
+import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-options.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import type { Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'

@@ -1,10 +1,10 @@
 // Looks through partitions of a topic for records, from given offsets on, until enough are found, everything was looked at, or
 // the request's share of bytes and time is used up. Where it stopped is part of the result, so that the next request goes on there.
 
-import { AbortedFilter } from '../../client/aborted-filter.ts'
-import type { Isolation } from '../../client/consumer-options.ts'
+import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
+import type { Isolation } from '../../client/consumer/consumer-options.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
-import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/fetch-request.ts'
+import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/consumer/fetch-request.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
 import { STEP_BYTES, Turns } from '../../env/turns.ts'

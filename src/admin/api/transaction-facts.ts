@@ -1,10 +1,10 @@
 // What coordinators and partition leaders report of transactions. A node that does not respond leaves a gap, not an error.
 
 import { throwIfError } from '../../client/client-error.ts'
-import { isComplete, whileLeading } from '../../client/group-list.ts'
+import { isComplete, whileLeading } from '../../client/admin/group-list.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { describeTransactionsAt, type TransactionDescription } from '../../client/transactions/admin-transactions.ts'
-import { TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
+import { TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { Turns } from '../../env/turns.ts'
 import { describeProducers } from '../../protocol/messages/describe-producers.ts'
 import { listTransactions } from '../../protocol/messages/list-transactions.ts'

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { UserImage } from '../../controller/metadata-image.ts'
+import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { HttpRequest } from '../../env/http.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { principalText } from '../../security/principal.ts'

@@ -2,7 +2,7 @@
 // certificate, or anybody. Whoever can get to a listener of the node without a login needs none here either.
 
 import type { KnownUsers, PasswordChecks } from '../../broker/login/password-checks.ts'
-import type { UserImage } from '../../controller/metadata-image.ts'
+import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Env } from '../../env/env.ts'
 import type { HttpRequest } from '../../env/http.ts'
 import { type FailedLogin, FailedLogins } from '../../security/audit.ts'

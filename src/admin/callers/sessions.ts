@@ -1,7 +1,7 @@
 // Who has logged in to the console of this node: a browser keeps the number of its session as a cookie that no script can read. A session
 // ends after a while, when its user logs out, and when that user is deleted or gets another password.
 
-import type { UserImage } from '../../controller/metadata-image.ts'
+import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import { SESSION_HOURS_MAX } from './ways.ts'
 

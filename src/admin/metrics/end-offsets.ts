@@ -3,13 +3,13 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Pause } from '../../base/metrics/registry.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
-import { logIdOf } from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
+import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { CallError, type Rpc } from '../../cluster/rpc.ts'
-import { CallMethod } from '../../cluster/methods.ts'
-import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
+import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 
 export interface EndOffsetsOptions {
   readonly timers: Timers

@@ -4,16 +4,16 @@
 import type { NodeId } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import type { Pause } from '../../base/metrics/registry.ts'
-import { CallError, type Rpc } from '../../cluster/rpc.ts'
-import { CallMethod } from '../../cluster/methods.ts'
-import { levelOf, logIdOf } from '../../controller/metadata-image.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
+import { levelOf, logIdOf } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
 import { Turns } from '../../env/turns.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { countSkipped, skippedTail } from '../../partition/transactions/skipped.ts'
-import type { RaftLogHost } from '../../replicated/raft-log-host.ts'
+import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 
 export interface ReaderPosition {
   readonly topic: string

@@ -1,7 +1,7 @@
 // Counts the partitions that `chronik_group_lag_records` has no series for, because the group has committed no offset there.
 
 import type { Metrics } from '../../base/metrics/registry.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { GroupCoordinator } from '../../groups/group-coordinator.ts'
 import type { Group } from '../../groups/group.ts'
 

@@ -1,13 +1,13 @@
 // Asks the nodes for their free disk space and for the sizes of the partitions that they lead (`CallMethod.DISK_USAGE`).
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../cluster/rpc.ts'
-import { CallMethod } from '../../cluster/methods.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
 import type { ClusterProbe, DiskUsage } from '../../controller/balance/survey.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
-import type { LogHost } from '../../replicated/replicated-log.ts'
+import type { LogHost } from '../../replicated-log/replicated-log.ts'
 
 export interface ClusterProbeOptions {
   readonly env: Pick<Env, 'disk' | 'timers'>

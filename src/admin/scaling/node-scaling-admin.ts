@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { proposeBalance, REASSIGNMENTS_PER_BATCH, submitMoves } from '../../controller/balance/proposal.ts'
-import type { MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import {
   membershipOf,
   type MovingPartition,

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset, type NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
-import { METADATA_LOG_ID } from '../../controller/metadata-image.ts'
-import type { CatchUp } from '../../replication/catch-ups.ts'
+import { METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
+import type { CatchUp } from '../../replication/catch-up/catch-ups.ts'
 import { ReassignmentTracker, type ReassignmentTrackerOptions } from './reassignment-tracker.ts'
 
 const votersOf = (...ids: number[]) => ids.map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))

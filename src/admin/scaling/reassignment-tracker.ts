@@ -5,8 +5,8 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
 import { majorityOf } from '../../base/voter-set.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
-import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata-image.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import {
   type GroupMembership,
   movingPartitions,
@@ -16,8 +16,8 @@ import {
 } from '../../controller/reassignment/membership.ts'
 import type { Env } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
-import type { LogHost } from '../../replicated/replicated-log.ts'
-import type { CatchUp } from '../../replication/catch-ups.ts'
+import type { LogHost } from '../../replicated-log/replicated-log.ts'
+import type { CatchUp } from '../../replication/catch-up/catch-ups.ts'
 import type { MoveProgress, ReassignmentProgress, Reassignments } from './scaling-admin.ts'
 
 export interface ReassignmentTrackerOptions {

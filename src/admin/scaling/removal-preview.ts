@@ -3,8 +3,8 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
 import { type Departure, leaveObstacle, shardObstacle } from '../../controller/members/removal.ts'
-import { logIdOf, type MetadataImage } from '../../controller/metadata-image.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import { logIdOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { machineNameOf } from '../../controller/placement.ts'
 import {
   type EvacuationPlan,

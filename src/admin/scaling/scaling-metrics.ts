@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
 import type { ReassignmentTracker, TrackedReassignments } from './reassignment-tracker.ts'

@@ -1,8 +1,8 @@
 // Changes of the cluster's metadata as log lines. Every node applies them; the controller alone tells.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
-import type { MetadataChange, TopicImage } from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
+import type { MetadataChange, TopicImage } from '../../controller/metadata/metadata-image.ts'
 import type { Logger } from '../../env/env.ts'
 
 export interface ChangesOptions {

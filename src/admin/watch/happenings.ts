@@ -5,11 +5,11 @@
 import type { Broker } from '../../broker/broker.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { NodeId } from '../../base/brand.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { nodeIdsOf } from '../../controller/reassignment/membership.ts'
 import type { Env, LogFields, Timer } from '../../env/env.ts'
 import type { Partition } from '../../partition/partition.ts'
-import type { LogHost } from '../../replicated/replicated-log.ts'
+import type { LogHost } from '../../replicated-log/replicated-log.ts'
 import { logChanges } from './changes.ts'
 import { NodeHappenings } from './node-happenings.ts'
 

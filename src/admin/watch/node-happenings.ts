@@ -2,9 +2,9 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Logger } from '../../env/env.ts'
-import type { LogHost } from '../../replicated/replicated-log.ts'
+import type { LogHost } from '../../replicated-log/replicated-log.ts'
 
 export interface NodeHappeningsOptions {
   readonly log: Logger

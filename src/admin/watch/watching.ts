@@ -11,8 +11,8 @@ import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { CallError, type Rpc } from '../../cluster/rpc.ts'
-import { CallMethod } from '../../cluster/methods.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
 
 export interface WatchingOptions {
   readonly env: Env

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../../cluster/testing/manual-timers.ts'
+import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { produced } from '../../partition/testing/asking.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
-import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { ReadRequest, StoredBytes } from '../../storage/store.ts'
 import { fetchOf } from '../testing/fetch-of.ts'
 

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
+import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { type FetchContext, FetchSessions } from './fetch-sessions.ts'
 
 type Request = RequestOf<typeof fetch>

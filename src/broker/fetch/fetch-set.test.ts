@@ -10,7 +10,7 @@ import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import type { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import type { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
 import { batchOf, fetchRequest, rigFor, valuesIn } from '../testing/requests.ts'
 

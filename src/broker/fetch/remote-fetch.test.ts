@@ -6,9 +6,9 @@ import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { FetchAnswer } from '../../partition/fetch.ts'
 import { produced } from '../../partition/testing/asking.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
-import { OlderDouble } from '../../partition/testing/older.ts'
+import { OlderDouble } from '../../partition/testing/fake-remote-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { fetchOf } from '../testing/fetch-of.ts'
 
 const VALUE_BYTES = 500

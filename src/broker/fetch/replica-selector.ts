@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import { RACK_AWARE_SELECTOR } from '../../base/config/replica-selector-configs.ts'
 import { Level } from '../../base/format-level.ts'
-import { levelOf } from '../../controller/metadata-image.ts'
+import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import type { FetchAnswer, FetchRequest } from '../../partition/fetch.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

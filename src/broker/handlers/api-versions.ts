@@ -2,7 +2,7 @@
 
 import { LEVEL_FEATURE } from '../../base/format-level.ts'
 import { kafkaFeaturesAt } from '../../base/kafka-features.ts'
-import { levelOf } from '../../controller/metadata-image.ts'
+import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import { API_VERSIONS_KEY } from '../../protocol/api-keys.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

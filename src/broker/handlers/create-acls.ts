@@ -3,12 +3,12 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createAcls } from '../../protocol/messages/create-acls.ts'
-import { ruleText } from '../../security/access-rule.ts'
+import { ruleText } from '../../security/acl-binding.ts'
 import { ruleHost } from '../../security/rule-host.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { hasAccessControl, NO_ACCESS_CONTROL } from './access-rules.ts'
+import { hasAccessControl, NO_ACCESS_CONTROL } from './acl-requests.ts'
 import { logChange } from './log-change.ts'
 
 type Request = RequestOf<typeof createAcls>

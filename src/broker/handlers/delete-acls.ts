@@ -3,11 +3,11 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteAcls } from '../../protocol/messages/delete-acls.ts'
-import { ruleText } from '../../security/access-rule.ts'
+import { ruleText } from '../../security/acl-binding.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
-import { hasAccessControl, NO_ACCESS_CONTROL, ruleFilter } from './access-rules.ts'
+import { hasAccessControl, NO_ACCESS_CONTROL, ruleFilter } from './acl-requests.ts'
 import { logChange } from './log-change.ts'
 
 type Request = RequestOf<typeof deleteAcls>

@@ -1,7 +1,7 @@
 // DeleteTopics: by name, or by id (v6).
 
 import type { DeleteTopicResult, TopicKey } from '../../controller/commands.ts'
-import type { TopicImage } from '../../controller/metadata-image.ts'
+import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteTopics } from '../../protocol/messages/delete-topics.ts'

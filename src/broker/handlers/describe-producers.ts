@@ -1,6 +1,6 @@
 // DescribeProducers: what partitions remember of their idempotent producers and open transactions, which consoles show.
 
-import type { ProducerEntry, ProducerState } from '../../partition/producer-state.ts'
+import type { ProducerEntry, ProducerState } from '../../partition/producers/producer-state.ts'
 import { STEPS_PER_TURN, Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

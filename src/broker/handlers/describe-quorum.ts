@@ -1,11 +1,11 @@
 // DescribeQuorum: how far the voters and observers of the metadata log are. Asked of any node; the leader of that log is asked for it.
 
 import { parseHostPort } from '../../base/hosts.ts'
-import { METADATA_LOG_ID, METADATA_TOPIC } from '../../controller/metadata-image.ts'
+import { METADATA_LOG_ID, METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeQuorum } from '../../protocol/messages/describe-quorum.ts'
-import type { QuorumDescription } from '../../replicated/replicated-log.ts'
+import type { QuorumDescription } from '../../replicated-log/replicated-log.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'

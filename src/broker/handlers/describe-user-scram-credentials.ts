@@ -1,7 +1,7 @@
 // DescribeUserScramCredentials: who may log in with SCRAM, and by which mechanisms (KIP-554).
 
-import type { MetadataView } from '../../controller/metadata-view.ts'
-import type { UserImage } from '../../controller/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
+import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeUserScramCredentials } from '../../protocol/messages/describe-user-scram-credentials.ts'

@@ -1,11 +1,11 @@
 // ElectLeaders: hands partitions over to their preferred replicas.
 
-import type { TopicImage } from '../../controller/metadata-image.ts'
-import { logIdOf } from '../../controller/metadata-image.ts'
+import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
+import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { electLeaders } from '../../protocol/messages/elect-leaders.ts'
-import type { TransferOutcome } from '../../replicated/replicated-log.ts'
+import type { TransferOutcome } from '../../replicated-log/replicated-log.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'

@@ -1,7 +1,7 @@
 // FindCoordinator: the node that leads the partition of an internal topic which holds a group or a transactional id.
 
 import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
-import { levelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
+import { levelOf, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage as messageOf } from '../../protocol/error-codes.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

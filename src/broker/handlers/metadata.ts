@@ -1,6 +1,6 @@
 // Metadata: the nodes, under the addresses of the listener that was asked, and topics with their partitions' leaders.
 
-import type { TopicImage } from '../../controller/metadata-image.ts'
+import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { topicNameProblem } from '../../controller/topic-names.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

@@ -5,7 +5,7 @@ import { test, type TestContext } from 'node:test'
 import { endAt } from '../../partition/testing/transactional.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { TransactionJoin, TransactionJoinResult } from '../../replicated/transaction-ports.ts'
+import type { TransactionJoin, TransactionJoinResult } from '../../replicated-log/transaction-ports.ts'
 import { batchOf, fetchRequest, produceRequest, rigFor } from '../testing/requests.ts'
 
 const JOINED = { kind: 'joined', position: { coordinatorEpoch: 1, offset: 1 } } as const

@@ -1,7 +1,7 @@
 // ShareFetch and ShareAcknowledge: share consumers acquire records from a partition's leader, and say what became of them (KIP-932).
 
 import { Level } from '../../base/format-level.ts'
-import { levelOf } from '../../controller/metadata-image.ts'
+import { levelOf } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'

@@ -1,6 +1,6 @@
 // One topic as Metadata and DescribeTopicPartitions tell of it.
 
-import type { TopicImage } from '../../controller/metadata-image.ts'
+import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ClusterView } from '../cluster-view.ts'
 

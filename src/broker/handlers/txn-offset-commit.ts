@@ -1,7 +1,7 @@
 // TxnOffsetCommit (0-6): checks the ACLs, and connects the group coordinator to the transaction coordinator and to the producer state of
 // its partition.
 
-import { OFFSETS_TOPIC } from '../../controller/metadata-image.ts'
+import { OFFSETS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import type { OffsetCommitResponse } from '../../groups/group-api.ts'
 import { refusedCommit } from '../../groups/offset-commit.ts'
 import {

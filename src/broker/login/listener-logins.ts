@@ -2,7 +2,7 @@
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerSaslConfigs } from '../../base/config/listener-configs.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { FailedLogins } from '../../security/audit.ts'
 import { TokenKeys, type TokenKeysEnv } from './token-keys.ts'
 

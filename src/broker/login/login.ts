@@ -5,7 +5,7 @@
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Clock, Random, Timers } from '../../env/env.ts'
-import type { MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { FailedLogins } from '../../security/audit.ts'

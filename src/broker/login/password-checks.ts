@@ -4,7 +4,7 @@
 
 import { FairQueue } from '../../base/fair-queue.ts'
 import type { Clock, Random, Timers } from '../../env/env.ts'
-import type { MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import type { PlainLogin } from '../../security/sasl/plain.ts'
 import {

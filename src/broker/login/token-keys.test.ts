@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
-import { EMPTY_METADATA } from '../../controller/metadata-state.ts'
+import { EMPTY_METADATA } from '../../controller/metadata/metadata-state.ts'
 import type { OutgoingAnswer, OutgoingRequest } from '../../env/outgoing-http.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { Simulation } from '../../env/sim/simulation.ts'

@@ -5,7 +5,7 @@ import type { Partition } from '../../partition/partition.ts'
 import type { ProduceJoin } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
-import type { TransactionJoinPort } from '../../replicated/transaction-ports.ts'
+import type { TransactionJoinPort } from '../../replicated-log/transaction-ports.ts'
 
 /** From this Produce version on, a partition joins with its first batch (KIP-890). */
 export const IMPLICIT_JOIN_SINCE = 12

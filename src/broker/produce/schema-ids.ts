@@ -5,8 +5,8 @@ import type { Partition } from '../../partition/partition.ts'
 import type { ProduceRefused } from '../../partition/produce.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
-import type { RegistryService } from '../../registry/registry-service.ts'
-import type { SchemaIdVerdict } from '../../registry/validation/validator.ts'
+import type { RegistryService } from '../../schema-registry/registry-service.ts'
+import type { SchemaIdVerdict } from '../../schema-registry/validation/validator.ts'
 
 /** Clients retry this code without refreshing their metadata. */
 const UNCHECKED: SchemaIdVerdict = {

@@ -3,7 +3,7 @@
 // A connection looks its client up once, and again when the quotas have changed. Where there are none, a request costs one question.
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import type { MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import {
   type ClientQuotaName,

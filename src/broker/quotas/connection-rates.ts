@@ -1,7 +1,7 @@
 // How fast clients may connect (KIP-612). An address that does so too often is turned away, after a while, so that it does not try again at
 // once. What is too much for the node waits for its turn.
 
-import type { MetadataImage } from '../../controller/metadata-image.ts'
+import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Connection } from '../../env/network.ts'
 import { CONNECTION_RATE, quotaAddress } from '../../security/client-quota.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ClientQuotaImage } from '../../controller/metadata-image.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { ClientQuotaImage } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { quotaEntityKey } from '../../security/client-quota.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'

@@ -1,7 +1,7 @@
 // Everything by which a broker holds its clients to quotas, put together.
 
 import type { Metrics } from '../../base/metrics/registry.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
 import { CONNECTION_RATE } from '../../security/client-quota.ts'
 import { burstSecondsOf, ClientQuotas } from './client-quotas.ts'

@@ -1,7 +1,7 @@
 // Test support: an open transaction on a rig.
 
 import assert from 'node:assert/strict'
-import { TRANSACTIONS_TOPIC } from '../../controller/metadata-image.ts'
+import { TRANSACTIONS_TOPIC } from '../../controller/metadata/metadata-image.ts'
 import { packPartitions } from '../../transactions/partition-set.ts'
 import type { ProducerIdAndEpoch } from '../../transactions/transaction-metadata.ts'
 import type { Rig } from './rig.ts'

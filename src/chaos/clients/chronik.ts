@@ -1,8 +1,8 @@
 // The project's own client as a driver of load (load.ts tells the protocol).
 
 import { Cluster } from '../../client/cluster.ts'
-import { ProduceError } from '../../client/produce-batch.ts'
-import { Producer } from '../../client/producer.ts'
+import { ProduceError } from '../../client/producer/produce-batch.ts'
+import { Producer } from '../../client/producer/producer.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { addressesOf } from './addresses.ts'
 import { Load, loadArguments, NotAcknowledged } from './load.ts'

@@ -1,13 +1,13 @@
 // A transactional read-process-write pipeline beside a run's load: workers copy the load's topic to an output topic. At the end the
 // output is compared with the input, as a consumer saw it while faults were injected and as a new consumer sees it.
 
-import { createTopic } from '../../client/admin-topics.ts'
+import { createTopic } from '../../client/admin/topics.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import { isTransient } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { fetchCommitted } from '../../client/group-offsets.ts'
+import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { addressesOf } from '../clients/addresses.ts'
 import { nowMs } from '../clients/load.ts'

@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { hostPort } from '../../base/hosts.ts'
-import { listReassignments, reassignPartitions } from '../../client/admin-reassignments.ts'
+import { listReassignments, reassignPartitions } from '../../client/admin/reassignments.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { withClusterAt } from '../clients/addresses.ts'

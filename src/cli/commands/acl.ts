@@ -1,7 +1,7 @@
 // `chronik acl`: add, list and remove access rules.
 
 import { Command } from 'commander'
-import { addAccessRules, findAccessRules, removeAccessRules } from '../../client/admin-access.ts'
+import { addAccessRules, findAccessRules, removeAccessRules } from '../../client/admin/acls.ts'
 import {
   type AccessRule,
   type AccessRuleFilter,
@@ -12,13 +12,13 @@ import {
   resourceName,
   RULE_OPERATIONS,
   WILDCARD,
-} from '../../security/access-rule.ts'
-import { EVERY_RULE } from '../../security/access-rules.ts'
+} from '../../security/acl-binding.ts'
+import { EVERY_RULE } from '../../security/acl-index.ts'
 import { principalText, TOKEN_BEARER } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import { plural } from '../amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
-import { confirm } from '../confirm.ts'
+import { plural } from '../terminal/amounts.ts'
+import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { confirm } from '../terminal/confirm.ts'
 import type { DataWorld } from '../data-world.ts'
 import { usage } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
@@ -30,9 +30,9 @@ import {
   permissionsOf,
   principalOf,
   type ResourceOptions,
-} from '../rule-options.ts'
-import { suggested } from '../suggestion.ts'
-import { textTable } from '../text-table.ts'
+} from '../acl-options.ts'
+import { suggested } from '../terminal/suggestion.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 interface GivenRule extends AccessOptions, ResourceOptions, PermissionOptions {
   readonly user?: string

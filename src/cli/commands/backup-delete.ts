@@ -3,9 +3,9 @@
 import { Command } from 'commander'
 import { deleteBase, idOfBase, listBases } from '../../backup/bases.ts'
 import { Failure } from '../../base/failure.ts'
-import { type BackupNamed, type BackupWorld, withBackupName } from '../backup-options.ts'
-import { withOpenStore, withStore } from '../backup-store.ts'
-import { suggestedBackupList } from '../suggestion.ts'
+import { type BackupNamed, type BackupWorld, withBackupName } from '../backup/backup-options.ts'
+import { withOpenStore, withStore } from '../backup/backup-store.ts'
+import { suggestedBackupList } from '../terminal/suggestion.ts'
 
 interface Given extends BackupNamed {
   readonly copy: string

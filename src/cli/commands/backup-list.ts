@@ -2,11 +2,11 @@
 
 import { Command } from 'commander'
 import { type BaseFacts, factsOfBases } from '../../backup/bases.ts'
-import { bytesText } from '../amounts.ts'
-import { secondsText } from '../backup-copy.ts'
-import { type GivenStore, withOpenStore, withStore } from '../backup-store.ts'
-import { textTable } from '../text-table.ts'
-import type { BackupWorld } from '../backup-options.ts'
+import { bytesText } from '../terminal/amounts.ts'
+import { secondsText } from '../backup/backup-copy.ts'
+import { type GivenStore, withOpenStore, withStore } from '../backup/backup-store.ts'
+import { textTable } from '../terminal/text-table.ts'
+import type { BackupWorld } from '../backup/backup-options.ts'
 
 interface Given extends GivenStore {
   readonly json?: boolean

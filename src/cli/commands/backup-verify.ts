@@ -4,10 +4,10 @@ import { Command } from 'commander'
 import type { OpenBackup } from '../../backup/open-backup.ts'
 import { type Verified, verifyBackup } from '../../backup/verify.ts'
 import { Failure } from '../../base/failure.ts'
-import { bytesText, plural } from '../amounts.ts'
-import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup-copy.ts'
-import { type BackupWorld, sealerOf, withName } from '../backup-options.ts'
-import { withOpenStore, withStore } from '../backup-store.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
+import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup/backup-copy.ts'
+import { type BackupWorld, sealerOf, withName } from '../backup/backup-options.ts'
+import { withOpenStore, withStore } from '../backup/backup-store.ts'
 
 interface Given extends GivenCopy {
   readonly json?: boolean

@@ -2,14 +2,14 @@
 
 import { Command } from 'commander'
 import type { LeaderlessPartition, Losses, PartitionName } from '../../admin/loss-admin.ts'
-import { METADATA_TOPIC } from '../../controller/metadata-image.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
+import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
+import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import { namesOf } from '../draining.ts'
+import { namesOf } from '../start/draining.ts'
 import { Failure } from '../../base/failure.ts'
-import { suggested } from '../suggestion.ts'
-import { lossWarnings } from '../loss-warnings.ts'
-import { textTable } from '../text-table.ts'
+import { suggested } from '../terminal/suggestion.ts'
+import { lossWarnings } from '../notes/loss-warnings.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 interface AcceptGiven extends AdminAccess {
   readonly yes?: boolean

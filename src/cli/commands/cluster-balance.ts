@@ -3,10 +3,10 @@
 import { Command } from 'commander'
 import type { BalanceReport } from '../../admin/scaling/scaling-admin.ts'
 import { usage } from '../../base/failure.ts'
-import { AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
+import { AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
 import { balanceText } from '../scaling/moves-text.ts'
 import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
-import { suggested } from '../suggestion.ts'
+import { suggested } from '../terminal/suggestion.ts'
 
 const helpEnd = `
 The plan spreads each partition over machines and racks, then evens out the nodes' replicas, bytes and preferred leaders. Without

@@ -4,11 +4,11 @@ import { Command } from 'commander'
 import type { PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import { AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
-import { plural } from '../amounts.ts'
+import { AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import { plural } from '../terminal/amounts.ts'
 import { progressText, reassignmentsText, throttleText } from '../scaling/moves-text.ts'
 import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
-import { suggested } from '../suggestion.ts'
+import { suggested } from '../terminal/suggestion.ts'
 
 export function reassign(world: () => AdminWorld): Command {
   return withMovingOptions(withAdminAccess(new Command('reassign')))

@@ -6,12 +6,12 @@ import type { ClusterStatus } from '../../admin/cluster-status.ts'
 import type { RemovalReport, RemovalState } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import { AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../admin-client.ts'
-import { plural } from '../amounts.ts'
-import { confirm } from '../confirm.ts'
+import { AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../connect/admin-client.ts'
+import { plural } from '../terminal/amounts.ts'
+import { confirm } from '../terminal/confirm.ts'
 import { progressText, removalText } from '../scaling/moves-text.ts'
 import { ALL_HELP, limitOf, Moving, type MovingGiven, withMovingOptions } from '../scaling/moving.ts'
-import { suggested } from '../suggestion.ts'
+import { suggested } from '../terminal/suggestion.ts'
 
 interface RemoveGiven extends MovingGiven {
   readonly yes?: boolean

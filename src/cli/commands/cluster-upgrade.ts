@@ -2,7 +2,7 @@
 
 import { Command } from 'commander'
 import type { UpgradeDone } from '../../admin/cluster-admin.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
+import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
 
 interface UpgradeGiven extends AdminAccess {
   readonly dryRun?: boolean

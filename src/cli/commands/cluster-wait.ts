@@ -2,11 +2,17 @@
 
 import { Command } from 'commander'
 import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../admin-client.ts'
-import { plural } from '../amounts.ts'
+import {
+  type AdminAccess,
+  AdminClient,
+  type AdminWorld,
+  NobodyAnswers,
+  withAdminAccess,
+} from '../connect/admin-client.ts'
+import { plural } from '../terminal/amounts.ts'
 import { positive } from '../../base/given-values.ts'
-import { namesOf } from '../draining.ts'
-import { suggested } from '../suggestion.ts'
+import { namesOf } from '../start/draining.ts'
+import { suggested } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
 
 interface WaitGiven extends AdminAccess {

@@ -1,15 +1,15 @@
 // `chronik completion`: what makes shells complete our command lines.
 
 import { Argument, Command } from 'commander'
-import { listAllGroups } from '../../client/admin-groups.ts'
-import { listTopics } from '../../client/admin-topics.ts'
+import { listAllGroups } from '../../client/admin/groups.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
-import { withCluster } from '../cluster-access.ts'
+import { withCluster } from '../connect/cluster-access.ts'
 import type { CommandEntry } from '../commands.ts'
 import { completions, type NamesOf, SCRIPTS } from '../completion.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
-import { readProfiles } from '../profiles.ts'
+import { readProfiles } from '../connect/profiles.ts'
 import { realDataWorld } from '../real-data-world.ts'
 
 const helpEnd = `

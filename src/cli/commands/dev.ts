@@ -1,8 +1,8 @@
 // `chronik dev`: a whole cluster on this machine, one process per node, to work with and to break.
 
 import { Command } from 'commander'
-import { shellWord } from '../shell-words.ts'
-import { suggestedDev } from '../suggestion.ts'
+import { shellWord } from '../terminal/shell-words.ts'
+import { suggestedDev } from '../terminal/suggestion.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import { askSupervisor, type ControlNote, type ControlRequest } from '../dev/control.ts'
 import { DEFAULT_DIRECTORY, USUAL_DIRECTORIES } from '../dev/dev-banner.ts'
@@ -14,11 +14,11 @@ import { realDevWorld } from '../dev/real-dev-world.ts'
 import { runDev } from '../dev/run-dev.ts'
 import { DiskError } from '../../env/disk.ts'
 import { Failure, usage } from '../../base/failure.ts'
-import { explainDisk } from '../start-failures.ts'
+import { explainDisk } from '../start/start-failures.ts'
 import { nearest } from '../../base/nearest.ts'
 import { absolutePath, shownPath } from '../paths.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { textTable } from '../text-table.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 type World = () => DevWorld
 

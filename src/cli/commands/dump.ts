@@ -2,8 +2,8 @@
 // little ahead of what is printed.
 
 import { Command } from 'commander'
-import { METADATA_TOPIC } from '../../controller/metadata-image.ts'
-import { isSecretRecord } from '../../controller/metadata-records.ts'
+import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
+import { isSecretRecord } from '../../controller/metadata/metadata-records.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { baseOffsetAt, batchesIn, isControlAt, maxTimestampAt } from '../../records/batch-header.ts'

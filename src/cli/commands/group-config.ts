@@ -3,13 +3,13 @@
 
 import { Command } from 'commander'
 import { usage } from '../../base/failure.ts'
-import { alterConfig, describeConfig } from '../../client/admin-configs.ts'
-import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../cluster-access.ts'
+import { alterConfig, describeConfig } from '../../client/admin/configs.ts'
+import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
-import { groupConfigNotes } from '../group-config-notes.ts'
+import { groupConfigNotes } from '../notes/group-config-notes.ts'
 import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../suggestion.ts'
-import { textTable } from '../text-table.ts'
+import { suggested } from '../terminal/suggestion.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 interface Given extends AccessOptions {
   readonly config?: readonly string[]

@@ -10,19 +10,19 @@ import {
   groupProgress,
   uncommittedPartitions,
   unstartedQueue,
-} from '../../client/admin-groups.ts'
+} from '../../client/admin/groups.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import type { DescribedGroup } from '../../client/group-descriptions.ts'
+import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
 import { findHeldPartitions } from '../../client/transactions/held-partitions.ts'
-import { plural } from '../amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
+import { plural } from '../terminal/amounts.ts'
+import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
-import { heldBackNote } from '../held-back-note.ts'
+import { heldBackNote } from '../notes/open-transaction-note.ts'
 import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../suggestion.ts'
-import { type Cell, textTable } from '../text-table.ts'
+import { suggested } from '../terminal/suggestion.ts'
+import { type Cell, textTable } from '../terminal/text-table.ts'
 
 interface Given extends AccessOptions {
   readonly json?: boolean

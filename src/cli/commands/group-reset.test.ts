@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { addAccessRules, removeAccessRules } from '../../client/admin-access.ts'
+import { addAccessRules, removeAccessRules } from '../../client/admin/acls.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Cluster } from '../../client/cluster.ts'
-import { GroupConsumer } from '../../client/group-consumer.ts'
+import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../env/node/node-clock.ts'
 import { NodeNetwork } from '../../env/node/node-network.ts'
 import { Chronik } from '../../server/chronik.ts'

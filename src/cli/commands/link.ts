@@ -1,8 +1,8 @@
 // `chronik link`: copies a Kafka or Chronik cluster into this one with all offsets, for a migration or as a standby.
 
 import { Command } from 'commander'
-import { withHttp } from '../admin-client.ts'
-import { realBackupWorld } from '../backup-options.ts'
+import { withHttp } from '../connect/admin-client.ts'
+import { realBackupWorld } from '../backup/backup-options.ts'
 import { checkAction, statusAction, verifyAction } from '../link/inspect.ts'
 import { type LinkGiven, type LinkWorld, withMetadata, withSource, withTopics } from '../link/options.ts'
 import { startAction, type StartGiven } from '../link/start.ts'

@@ -2,14 +2,14 @@
 
 import { Command, Option } from 'commander'
 import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer.ts'
-import type { ProducerOptions } from '../../client/producer-options.ts'
+import { Producer } from '../../client/producer/producer.ts'
+import type { ProducerOptions } from '../../client/producer/producer-options.ts'
 import { CODECS, type Codec } from '../../records/codecs.ts'
 import { DiskError } from '../../env/disk.ts'
 import { RepeatableInput } from '../../env/node/repeatable-input.ts'
 import { positive, wholeNumber } from '../../base/given-values.ts'
-import { withHttp } from '../admin-client.ts'
-import { assignment, collect, timeoutMsOf, withAccess, withCluster } from '../cluster-access.ts'
+import { withHttp } from '../connect/admin-client.ts'
+import { assignment, collect, timeoutMsOf, withAccess, withCluster } from '../connect/cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
 import { formatOption, type FormatOptions, separatorOf } from '../format-options.ts'
 import { Failure, usage } from '../../base/failure.ts'
@@ -20,8 +20,8 @@ import { produceInTransaction, TRANSACTIONAL_ID_PREFIX, type TransactionPlan } f
 import type { EncodingOptions } from '../produce/encoding.ts'
 import { mismatchWarning } from '../produce/expected-encoding.ts'
 import { checkInputFile, InputSender } from '../produce/input-sender.ts'
-import { type InputFormat, takesAnything } from '../record-input.ts'
-import { suggested } from '../suggestion.ts'
+import { type InputFormat, takesAnything } from '../produce/record-input.ts'
+import { suggested } from '../terminal/suggestion.ts'
 
 interface Given extends EncodingOptions, FormatOptions {
   readonly keySeparator?: string

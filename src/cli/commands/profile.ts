@@ -3,9 +3,9 @@
 import { Command } from 'commander'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import type { DataWorld } from '../data-world.ts'
-import { EXAMPLE, profilesPath, type ProfileWorld, readProfiles } from '../profiles.ts'
+import { EXAMPLE, profilesPath, type ProfileWorld, readProfiles } from '../connect/profiles.ts'
 import { realDataWorld } from '../real-data-world.ts'
-import { textTable } from '../text-table.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 type World = ProfileWorld & Pick<DataWorld, 'output' | 'say'>
 

@@ -10,12 +10,12 @@ import { isDamagedCopy, type RestoreFailure } from '../../restore/restore-failur
 import { RestoreRefused } from '../../restore/restore-plan.ts'
 import type { RestoreOptions, RestoreRun } from '../../restore/restore-run.ts'
 import { WrongKey } from '../../security/sealed.ts'
-import { bytesText, plural } from '../amounts.ts'
-import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup-copy.ts'
-import { type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup-options.ts'
-import { withOpenStore, withStore } from '../backup-store.ts'
-import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../cluster-access.ts'
-import { abortedLines, planText, summaryText } from '../restore-report.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
+import { DamagedCopy, type GivenCopy, secondsText, withCopy, withOpenCopy } from '../backup/backup-copy.ts'
+import { type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup/backup-options.ts'
+import { withOpenStore, withStore } from '../backup/backup-store.ts'
+import { type AccessOptions, assignment, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { abortedLines, planText, summaryText } from '../backup/restore-report.ts'
 
 interface Given extends GivenCopy, AccessOptions {
   readonly topic?: readonly string[]

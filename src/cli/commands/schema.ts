@@ -3,9 +3,9 @@
 import { Command } from 'commander'
 import { Failure, usage } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import { type AdminAccess, type AdminWorld, withAdminAccess } from '../admin-client.ts'
-import { plural } from '../amounts.ts'
-import { confirm } from '../confirm.ts'
+import { type AdminAccess, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import { plural } from '../terminal/amounts.ts'
+import { confirm } from '../terminal/confirm.ts'
 import type { DataWorld } from '../data-world.ts'
 import { realAdminWorld } from '../real-admin-world.ts'
 import { importRegistry } from '../schema/import-registry.ts'
@@ -18,7 +18,7 @@ import {
   type VersionJson,
 } from '../schema/registry-client.ts'
 import { readSchemaFile, type SchemaFileOptions, withSchemaFile } from '../schema/schema-file.ts'
-import { textTable } from '../text-table.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 type SchemaWorld = AdminWorld & DataWorld
 

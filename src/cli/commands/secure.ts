@@ -1,19 +1,19 @@
 // `chronik secure`: the CA, certificates, secrets and configuration of a cluster with TLS, SASL and ACLs.
 
-import { shellWord } from '../shell-words.ts'
+import { shellWord } from '../terminal/shell-words.ts'
 import { Command } from 'commander'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { randomText } from '../../env/node/random-text.ts'
 import { hostPort } from '../../base/hosts.ts'
 import { usage } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import { plural } from '../amounts.ts'
+import { plural } from '../terminal/amounts.ts'
 import { clusterProblem, secretWeakness } from '../../server/cluster-options.ts'
 import { addNode } from '../secure/added-node.ts'
 import { ADMIN, CONFIG_FILE, nodeFiles, type SecuredNode } from '../secure/node-config.ts'
 import { SecureDirectory } from '../secure/secure-directory.ts'
 import { absolutePath, shownPath } from '../paths.ts'
-import { CLUSTER_SECRET, readSecret, type SecretWorld } from '../secret.ts'
+import { CLUSTER_SECRET, readSecret, type SecretWorld } from '../options/secret.ts'
 
 const DAYS_DEFAULT = '365'
 const DAYS_MAX = 3_650

@@ -13,7 +13,7 @@ import { NetError } from '../../env/network.ts'
 import { runProgram } from '../program.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import { type RunningNode, startCommand, type StartWorld } from './start.ts'
-import type { NodeOptions } from '../options-start.ts'
+import type { NodeOptions } from '../options/start.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-start-'))
 after(() => rmSync(folder, { recursive: true }))

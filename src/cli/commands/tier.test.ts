@@ -12,7 +12,7 @@ import { NodeNetwork } from '../../env/node/node-network.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
-import type { AdminWorld } from '../admin-client.ts'
+import type { AdminWorld } from '../connect/admin-client.ts'
 import { runProgram } from '../program.ts'
 import { command } from './tier.ts'
 

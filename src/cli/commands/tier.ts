@@ -3,10 +3,10 @@
 import { Command } from 'commander'
 import { Failure } from '../../base/failure.ts'
 import type { FenceStatus } from '../../tiering/fence/bucket-fence.ts'
-import type { OrphanPage } from '../../tiering/orphan-check.ts'
+import type { OrphanPage } from '../../tiering/clean/orphan-check.ts'
 import type { NamedDamage } from '../../tiering/tier-admin.ts'
-import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../admin-client.ts'
-import { bytesText, plural } from '../amounts.ts'
+import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
 import { realAdminWorld } from '../real-admin-world.ts'
 
 export function command(world: () => AdminWorld = realAdminWorld): Command {

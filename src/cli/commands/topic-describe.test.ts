@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { openRig, type Rig } from '../../broker/testing/rig.ts'
-import { logIdOf } from '../../controller/metadata-image.ts'
+import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import { commandsFor, type RunCommand } from '../testing/run-command.ts'
 
 let rig: Rig

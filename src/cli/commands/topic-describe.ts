@@ -1,20 +1,20 @@
 // `chronik topic describe`: the partitions of a topic, its configs, and for a tiered one what is where.
 
 import { Command } from 'commander'
-import { describeConfig } from '../../client/admin-configs.ts'
-import { describeTopics } from '../../client/admin-topics.ts'
+import { describeConfig } from '../../client/admin/configs.ts'
+import { describeTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { type PartitionSizes, sizesOf } from '../../client/log-dirs.ts'
+import { type PartitionSizes, sizesOf } from '../../client/admin/log-dirs.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findHeldPartitions, type HeldPartition } from '../../client/transactions/held-partitions.ts'
-import { bytesText, plural } from '../amounts.ts'
-import { type AccessOptions, withAccess, withCluster } from '../cluster-access.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
+import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
-import { heldBackNote } from '../held-back-note.ts'
+import { heldBackNote } from '../notes/open-transaction-note.ts'
 import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../suggestion.ts'
-import { textTable } from '../text-table.ts'
+import { suggested } from '../terminal/suggestion.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 interface DescribeOptions extends AccessOptions {
   readonly json?: boolean

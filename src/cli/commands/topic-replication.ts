@@ -3,13 +3,13 @@
 
 import { asNodeId } from '../../base/brand.ts'
 import { Failure } from '../../base/failure.ts'
-import { listReassignments, reassignPartitions } from '../../client/admin-reassignments.ts'
-import { describeTopics } from '../../client/admin-topics.ts'
+import { listReassignments, reassignPartitions } from '../../client/admin/reassignments.ts'
+import { describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { describeMachines } from '../../client/machines.ts'
+import { describeMachines } from '../../client/admin/machines.ts'
 import { retrying } from '../../client/retrying.ts'
 import { planReplicationFactor, type Retarget } from '../../controller/balance/replica-choice.ts'
-import { plural } from '../amounts.ts'
+import { plural } from '../terminal/amounts.ts'
 import type { DataWorld } from '../data-world.ts'
 import { ProgressReport } from '../scaling/progress-report.ts'
 

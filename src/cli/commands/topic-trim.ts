@@ -2,20 +2,20 @@
 
 import { Command } from 'commander'
 import { parsePointInTime } from '../../base/point-in-time.ts'
-import { deleteRecordsBefore, describeTopics } from '../../client/admin-topics.ts'
+import { deleteRecordsBefore, describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets, lagBehind, type TopicPartition } from '../../client/partition-offsets.ts'
 import { formatLocalTime, localOffsetMs } from '../../env/node/dates.ts'
-import { plural } from '../amounts.ts'
+import { plural } from '../terminal/amounts.ts'
 import { wholeNumber } from '../../base/given-values.ts'
-import { type AccessOptions, collect, withAccess, withCluster } from '../cluster-access.ts'
-import { confirm } from '../confirm.ts'
-import { type Place, placeOf, startsOf } from '../consume-plan.ts'
+import { type AccessOptions, collect, withAccess, withCluster } from '../connect/cluster-access.ts'
+import { confirm } from '../terminal/confirm.ts'
+import { type Place, placeOf, startsOf } from '../consume/consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { withTarget } from '../kafka-spellings.ts'
-import { suggested } from '../suggestion.ts'
-import { textTable } from '../text-table.ts'
+import { suggested } from '../terminal/suggestion.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 interface Given extends AccessOptions {
   readonly before: string

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
-import { addAccessRules } from '../../client/admin-access.ts'
-import { type AccessRule, PatternType, Permission } from '../../security/access-rule.ts'
+import { addAccessRules } from '../../client/admin/acls.ts'
+import { type AccessRule, PatternType, Permission } from '../../security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'

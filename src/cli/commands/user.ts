@@ -1,23 +1,29 @@
 // `chronik user`: who may log in.
 
 import { Command } from 'commander'
-import { addAccessRules } from '../../client/admin-access.ts'
-import { listUsers, removeUser, setPassword } from '../../client/admin-users.ts'
+import { addAccessRules } from '../../client/admin/acls.ts'
+import { listUsers, removeUser, setPassword } from '../../client/admin/users.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { type AccessRule, WILDCARD } from '../../security/access-rule.ts'
+import { type AccessRule, WILDCARD } from '../../security/acl-binding.ts'
 import { DiskError } from '../../env/disk.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { encrypts } from '../../security/security-protocol.ts'
-import { plural } from '../amounts.ts'
-import { type AccessOptions, givenBootstrap, commandConfigOf, withAccess, withCluster } from '../cluster-access.ts'
-import { confirm } from '../confirm.ts'
+import { plural } from '../terminal/amounts.ts'
+import {
+  type AccessOptions,
+  givenBootstrap,
+  commandConfigOf,
+  withAccess,
+  withCluster,
+} from '../connect/cluster-access.ts'
+import { confirm } from '../terminal/confirm.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
-import { checkNewAcls, patternsOf, permissionsOf, principalOf, type ResourceOptions } from '../rule-options.ts'
+import { checkNewAcls, patternsOf, permissionsOf, principalOf, type ResourceOptions } from '../acl-options.ts'
 import { clientFiles } from '../secure/client-files.ts'
-import { readSecret, USER_PASSWORD } from '../secret.ts'
-import { textTable } from '../text-table.ts'
+import { readSecret, USER_PASSWORD } from '../options/secret.ts'
+import { textTable } from '../terminal/text-table.ts'
 
 const helpEnd = `
 Users authenticate with SCRAM or PLAIN on SASL_SSL and SASL_PLAINTEXT listeners. Users are stored in the cluster's metadata.

@@ -1,10 +1,10 @@
 // `chronik consume --decode`: replaces framed keys and values with their JSON. What cannot be decoded stays as it is, and is reported.
 
 import { Failure } from '../../base/failure.ts'
-import type { ConsumedRecord } from '../../client/consumer.ts'
+import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
 import { type DecodedParts, RecordDecoder, type RecordPart, schemaIdText } from '../../schemas/records/decoder.ts'
-import { plural } from '../amounts.ts'
-import type { ConsumeOptions } from '../consume-plan.ts'
+import { plural } from '../terminal/amounts.ts'
+import type { ConsumeOptions } from './consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
 import type { PrintedRecord } from '../record-text.ts'
 import { RecordSchemas } from '../schema/record-schemas.ts'

@@ -1,6 +1,6 @@
 // When `chronik consume` says what its conditions could not test: at the end, and once earlier while it follows a topic without an end.
 
-import type { Plan } from '../consume-plan.ts'
+import type { Plan } from './consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
 
 const FIRST_NOTE_MS = 2000

@@ -5,7 +5,7 @@ import { Failure } from '../../base/failure.ts'
 import { formatsOfSize } from '../../base/primitive-formats.ts'
 import { isFramed, type RecordPart } from '../../schemas/records/decoder.ts'
 import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
-import { plural } from '../amounts.ts'
+import { plural } from '../terminal/amounts.ts'
 import type { DataWorld } from '../data-world.ts'
 import type { PrintedRecord } from '../record-text.ts'
 

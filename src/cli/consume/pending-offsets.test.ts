@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_MEMBER } from '../../client/group-offsets.ts'
+import { NO_MEMBER } from '../../client/consumer/group-offsets.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'

@@ -3,7 +3,7 @@
 
 import { Failure } from '../../base/failure.ts'
 import { visibleText } from '../../base/visible-text.ts'
-import type { Plan } from '../consume-plan.ts'
+import type { Plan } from './consume-plan.ts'
 import type { DataWorld } from '../data-world.ts'
 
 /** A live application's transaction ends sooner, and is not worth a message. */

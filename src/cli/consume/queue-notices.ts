@@ -1,11 +1,11 @@
 // What a queue worker tells its user about the group: where a new group has started, and why the queue does not become empty.
 
-import { describeConfig } from '../../client/admin-configs.ts'
+import { describeConfig } from '../../client/admin/configs.ts'
 import { isTransient, KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { findShareOffsets, type QueueProgress } from '../../client/share/admin-share-offsets.ts'
-import { plural } from '../amounts.ts'
+import { plural } from '../terminal/amounts.ts'
 import type { DataWorld } from '../data-world.ts'
 
 export interface QueueNoticeOptions {

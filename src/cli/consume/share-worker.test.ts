@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
 import { sleepBy } from '../../client/client-env.ts'
-import { GroupConsumer } from '../../client/group-consumer.ts'
+import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import type { JobSpec } from '../../env/node/run-job.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'

@@ -6,9 +6,9 @@ import { ApiError } from '../../admin/errors.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { visibleText } from '../../base/visible-text.ts'
 import type { RecordPart } from '../../schemas/records/decoder.ts'
-import { plural } from '../amounts.ts'
+import { plural } from '../terminal/amounts.ts'
 import type { PrintedRecord } from '../record-text.ts'
-import { shellWord } from '../shell-words.ts'
+import { shellWord } from '../terminal/shell-words.ts'
 
 export interface WhereOptions {
   readonly where?: readonly string[]

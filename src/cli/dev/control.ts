@@ -3,7 +3,7 @@
 
 import type { Http, HttpRequest, HttpResponse } from '../../env/http.ts'
 import { NetError, type NetListener } from '../../env/network.ts'
-import type { CallHttp } from '../admin-client.ts'
+import type { CallHttp } from '../connect/admin-client.ts'
 import { Failure } from '../../base/failure.ts'
 import { DEV_ACTIONS, type DevAction, type DevCluster, type DevNodeReport } from './dev-cluster.ts'
 import type { DevNodeStatus } from './dev-node.ts'

@@ -7,7 +7,7 @@
 
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Child, ChildExit, ChildSpec } from '../../env/node/child-process.ts'
-import { suggestedDev } from '../suggestion.ts'
+import { suggestedDev } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
 import type { NodeLayout } from './layout.ts'
 

@@ -3,8 +3,8 @@
 import type { Env } from '../../env/env.ts'
 import type { Http } from '../../env/http.ts'
 import type { ChildSpec } from '../../env/node/child-process.ts'
-import type { CallHttp } from '../admin-client.ts'
-import type { ExitNow, Signals } from '../stopping.ts'
+import type { CallHttp } from '../connect/admin-client.ts'
+import type { ExitNow, Signals } from '../start/stopping.ts'
 import type { DevNodeWorld } from './dev-node.ts'
 import type { PrivateFiles } from './directory.ts'
 

@@ -2,9 +2,9 @@
 // nodes there are and how the running supervisor is reached; `lock`, which that one holds.
 
 import { DiskError, type Disk } from '../../env/disk.ts'
-import { shellWord } from '../shell-words.ts'
+import { shellWord } from '../terminal/shell-words.ts'
 import { Failure, usage } from '../../base/failure.ts'
-import { isOfNode, LOCK_FILE, type ResetWorld, resetParts } from '../reset.ts'
+import { isOfNode, LOCK_FILE, type ResetWorld, resetParts } from '../start/reset.ts'
 import { SECURE_DIRECTORY } from './secured.ts'
 import type { ControlNote } from './control.ts'
 

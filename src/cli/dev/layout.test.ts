@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Failure } from '../../base/failure.ts'
-import { gather } from '../options-gather.ts'
-import { startOptions } from '../options-start.ts'
+import { gather } from '../options/gather.ts'
+import { startOptions } from '../options/start.ts'
 import { type LayoutOptions, layoutOf, nodeEnvironment, startArguments, withReports } from './layout.ts'
 
 const layout = (some: Partial<LayoutOptions> = {}) =>

@@ -4,7 +4,7 @@ import { hostPort } from '../../base/hosts.ts'
 import { type ClusterPeer, peersText } from '../../server/cluster-options.ts'
 import { usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
-import { settings } from '../options.ts'
+import { settings } from '../options/options.ts'
 
 export interface LayoutOptions {
   readonly nodes: number

@@ -7,7 +7,7 @@ import { NodeHttp } from '../../env/node/node-http.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
 import { onSignal } from '../../env/node/signals.ts'
 import { thisProgram } from '../../env/node/this-program.ts'
-import { terminalAsk } from '../ask.ts'
+import { terminalAsk } from '../terminal/ask.ts'
 import type { DevWorld } from './dev-world.ts'
 
 export function realDevWorld(): DevWorld {

@@ -7,8 +7,8 @@ import { isLinked } from '../../base/topic-link.ts'
 import { LinkCheck, userWarnings } from '../../link/inspect/check.ts'
 import { verifyLink } from '../../link/inspect/verify.ts'
 import { readLinkStates } from '../../link/link-state.ts'
-import { bytesText, plural } from '../amounts.ts'
-import { textTable } from '../text-table.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
+import { textTable } from '../terminal/text-table.ts'
 import { metadataParts, partFailure, syncPart } from './metadata.ts'
 import {
   copies,

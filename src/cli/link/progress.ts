@@ -3,7 +3,7 @@
 import { KIND_TITLES } from '../../base/link-report.ts'
 import { linkStatusOf } from '../../base/link-status.ts'
 import type { LinkProgress } from '../../link/link-types.ts'
-import { bytesText, plural, timeLeftText } from '../amounts.ts'
+import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
 import type { LinkGiven, LinkWorld } from './options.ts'
 import { lagText, sumOf } from './report.ts'
 

@@ -4,7 +4,7 @@ import { Level } from '../../base/format-level.ts'
 import { KIND_TITLES, type LinkProblem, type ReportedProblem } from '../../base/link-report.ts'
 import type { LinkStatus } from '../../base/link-status.ts'
 import { visibleText } from '../../base/visible-text.ts'
-import { plural, timeLeftText } from '../amounts.ts'
+import { plural, timeLeftText } from '../terminal/amounts.ts'
 import type { LinkGiven, LinkWorld } from './options.ts'
 
 export interface TopicRemark {

@@ -20,9 +20,9 @@ import {
 import { Ledger } from '../../link/metadata/ledger.ts'
 import type { LinkScope } from '../../link/metadata/scope.ts'
 import { failover, promote } from '../../link/promotion.ts'
-import { plural } from '../amounts.ts'
-import { secondsText } from '../backup-copy.ts'
-import { confirm } from '../confirm.ts'
+import { plural } from '../terminal/amounts.ts'
+import { secondsText } from '../backup/backup-copy.ts'
+import { confirm } from '../terminal/confirm.ts'
 import { type SyncedPart, metadataParts, partFailure, syncPart, topicPhases } from './metadata.ts'
 import {
   copies,

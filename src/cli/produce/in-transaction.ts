@@ -4,13 +4,13 @@
 import { Failure } from '../../base/failure.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import type { ProducerOptions } from '../../client/producer-options.ts'
+import type { ProducerOptions } from '../../client/producer/producer-options.ts'
 import { untilMarkersWritten } from '../../client/transactions/open-transactions.ts'
 import { TransactionError } from '../../client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../client/transactions/transactional-producer.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
 import type { DataWorld } from '../data-world.ts'
-import type { InputFormat } from '../record-input.ts'
+import type { InputFormat } from './record-input.ts'
 import { InputSender } from './input-sender.ts'
 
 export interface TransactionPlan {

@@ -1,12 +1,12 @@
 // Reads the input of `chronik produce`, hands its records to a producer, shows the progress, and counts what became of them.
 
 import { Failure } from '../../base/failure.ts'
-import { type Produced, ProduceError } from '../../client/produce-batch.ts'
-import type { ProducerRecord } from '../../client/producer-placement.ts'
-import { bytesText, plural } from '../amounts.ts'
+import { type Produced, ProduceError } from '../../client/producer/produce-batch.ts'
+import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
 import type { DataWorld } from '../data-world.ts'
-import { type InputFormat, inputRecords } from '../record-input.ts'
-import type { Remark } from '../table-records.ts'
+import { type InputFormat, inputRecords } from './record-input.ts'
+import type { Remark } from './table-records.ts'
 
 interface RecordSink {
   whenRoom(): Promise<void>

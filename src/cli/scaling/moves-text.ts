@@ -6,8 +6,8 @@ import type {
   ReassignmentProgress,
   RemovalReport,
 } from '../../admin/scaling/scaling-admin.ts'
-import { bytesText, plural, timeLeftText } from '../amounts.ts'
-import { type Cell, textTable } from '../text-table.ts'
+import { bytesText, plural, timeLeftText } from '../terminal/amounts.ts'
+import { type Cell, textTable } from '../terminal/text-table.ts'
 
 type Move = RemovalReport['moves'][number]
 

@@ -2,9 +2,9 @@
 
 import { isLoopback } from '../../base/hosts.ts'
 import { callHttp } from '../../env/node/http-client.ts'
-import { HTTP_ENVIRONMENT } from '../access-variables.ts'
-import type { AdminAccess } from '../admin-client.ts'
-import { type AccessOptions, commandConfigOf, givenBootstrap } from '../cluster-access.ts'
+import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
+import type { AdminAccess } from '../connect/admin-client.ts'
+import { type AccessOptions, commandConfigOf, givenBootstrap } from '../connect/cluster-access.ts'
 import type { DataWorld } from '../data-world.ts'
 import { RegistryClient } from './registry-client.ts'
 

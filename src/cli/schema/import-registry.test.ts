@@ -6,7 +6,7 @@ import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import { avroRecord, RegistryClient as Api } from '../../server/testing/registry-client.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
-import type { AdminWorld } from '../admin-client.ts'
+import type { AdminWorld } from '../connect/admin-client.ts'
 import { type ImportOptions, importRegistry } from './import-registry.ts'
 import { RegistryClient } from './registry-client.ts'
 

@@ -1,8 +1,8 @@
 // Copies another registry's schemas with their ids and version numbers, and its configs. It deletes nothing and can be repeated.
 
 import { Failure } from '../../base/failure.ts'
-import { contextOfSubject } from '../../registry/subjects.ts'
-import { plural } from '../amounts.ts'
+import { contextOfSubject } from '../../schema-registry/subjects.ts'
+import { plural } from '../terminal/amounts.ts'
 import {
   planImport,
   type PlannedImport,

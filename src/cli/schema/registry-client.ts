@@ -8,10 +8,10 @@ import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
 import type { SchemaType } from '../../schemas/schema.ts'
-import type { AdminAccess, AdminWorld } from '../admin-client.ts'
-import { encryptionHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../admin-entry.ts'
+import type { AdminAccess, AdminWorld } from '../connect/admin-client.ts'
+import { encryptionHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
 import { absolutePath } from '../paths.ts'
-import { readSecret, USER_PASSWORD } from '../secret.ts'
+import { readSecret, USER_PASSWORD } from '../options/secret.ts'
 
 export interface ReferenceJson {
   readonly name: string

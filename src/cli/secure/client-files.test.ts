@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readCommandConfig } from '../command-config.ts'
+import { readCommandConfig } from '../connect/command-config.ts'
 import { clientFiles } from './client-files.ts'
 
 test('a password comes through the files with every character', async () => {

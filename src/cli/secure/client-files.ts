@@ -1,7 +1,7 @@
 // The files with which a client gets into a cluster: one for Java's clients and tools, and one for those with librdkafka, since neither
 // takes the names of the other. Our own commands take both.
 
-import { HTTP_PROPERTY } from '../command-config.ts'
+import { HTTP_PROPERTY } from '../connect/command-config.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 
 export interface ClientAccess {

@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { listenerConfigText } from '../../base/config/listener-configs.ts'
 import { checkOptions } from '../../server/options.ts'
-import { gather } from '../options-gather.ts'
-import { startOptions } from '../options-start.ts'
-import { tomlIn } from '../toml-file.ts'
+import { gather } from '../options/gather.ts'
+import { startOptions } from '../options/start.ts'
+import { tomlIn } from '../options/toml-file.ts'
 import { nodeFiles } from './node-config.ts'
 
 const at = (port: number, nodeId = 1) => ({ host: `10.0.0.${nodeId}`, port })

@@ -4,7 +4,7 @@
 import { CertificateAuthority, type Issued, issuedTo } from '../../env/node/certificate-authority.ts'
 import { NodeDisk } from '../../env/node/node-disk.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
-import { shellWord } from '../shell-words.ts'
+import { shellWord } from '../terminal/shell-words.ts'
 import { Failure } from '../../base/failure.ts'
 import { type ClientAccess, clientFiles, type NamedFile } from './client-files.ts'
 

@@ -1,9 +1,9 @@
 // The data directories of a machine's shards. Shard 0 has the data directory itself, so a node without shards is already shard 0.
 
 import { usage } from '../../base/failure.ts'
-import { type MemberFile, readMemberFile } from '../../cluster/membership/member-file.ts'
+import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
 import type { Disk } from '../../env/disk.ts'
-import { namesIn, SHARD_DIRECTORY } from '../reset.ts'
+import { namesIn, SHARD_DIRECTORY } from '../start/reset.ts'
 
 export const shardDirectory = (dataDir: string, index: number): string =>
   index === 0 ? dataDir : `${dataDir}/shard-${index}`

@@ -3,12 +3,12 @@
 import { usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
 import { hostPort, isWildcard, parseHostPort } from '../../base/hosts.ts'
-import { isSameAddress } from '../../cluster/membership/member-list.ts'
+import { isSameAddress } from '../../peers/membership/member-list.ts'
 import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
 import type { Resources } from '../../env/node/resources.ts'
 import { type ClusterOptions, raftAddressOf } from '../../server/cluster-options.ts'
-import { RAFT_PORT } from '../options-cluster.ts'
-import type { NodeOptions } from '../options-start.ts'
+import { RAFT_PORT } from '../options/cluster.ts'
+import type { NodeOptions } from '../options/start.ts'
 import { shardDirectory, type StoredShards } from './directories.ts'
 
 /** Shards are nodes of a cluster, even on a single machine. */

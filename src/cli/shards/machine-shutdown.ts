@@ -1,7 +1,7 @@
 // The controlled shutdown of a machine. Its shards take one turn in the cluster's stop order, and none hands over its leaderships before
 // the cluster can do without all of them.
 
-import { machineTurn } from '../../cluster/stop-order.ts'
+import { machineTurn } from '../../peers/stop-order.ts'
 import { StopStage } from '../../server/shard.ts'
 import type { ShardProcess } from './shard-process.ts'
 

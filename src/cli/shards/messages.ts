@@ -4,9 +4,9 @@ import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { ShardHealth, ShardPage } from '../../admin/metrics/shard-metrics.ts'
 import type { ExitCode } from '../../base/failure.ts'
 import type { StopStage } from '../../server/shard.ts'
-import type { BannerFacts } from '../banner.ts'
-import type { Container } from '../container.ts'
-import type { NodeOptions } from '../options-start.ts'
+import type { BannerFacts } from '../start/banner.ts'
+import type { Container } from '../start/container.ts'
+import type { NodeOptions } from '../options/start.ts'
 
 export interface ShardSpec {
   readonly index: number

@@ -3,8 +3,8 @@
 import { usage } from '../../base/failure.ts'
 import { linkToParent } from '../../env/node/linked-process.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
-import { tuneOnceStarted } from '../real-world.ts'
-import type { Signals } from '../stopping.ts'
+import { tuneOnceStarted } from '../start/real-world.ts'
+import type { Signals } from '../start/stopping.ts'
 import type { FromShard, ToShard } from './messages.ts'
 import { ShardNode } from './shard-node.ts'
 

@@ -22,10 +22,10 @@ import { command as schema } from '../commands/schema.ts'
 import { command as topic } from '../commands/topic.ts'
 import { command as user } from '../commands/user.ts'
 import { commands } from '../commands.ts'
-import type { BackupWorld } from '../backup-options.ts'
+import type { BackupWorld } from '../backup/backup-options.ts'
 import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
-import { withTerminalText } from '../terminal-text.ts'
+import { withTerminalText } from '../terminal/terminal-text.ts'
 
 export interface Run {
   readonly code: number

@@ -2,7 +2,7 @@
 
 import { ErrorCode, errorMessage, errorName, type ErrorName } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
-import type { OwnedPartition } from '../heartbeat-member.ts'
+import type { OwnedPartition } from '../consumer/heartbeat-member.ts'
 
 export type AcknowledgeOutcome =
   /** The broker has applied it, durably except for a renewal. */

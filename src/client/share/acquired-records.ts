@@ -1,7 +1,7 @@
 // Picks the records that a ShareFetch acquired out of its batches, which arrive whole.
 
 import type { LogRecord } from '../../records/read.ts'
-import { recordsFrom } from '../fetch-request.ts'
+import { recordsFrom } from '../consumer/fetch-request.ts'
 
 export interface AcquiredSpan {
   readonly firstOffset: number

@@ -7,7 +7,7 @@ import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import type { CommittedOffset } from '../group-offsets.ts'
+import type { CommittedOffset } from '../consumer/group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
 
 /** A figure is null where the broker does not report it. */

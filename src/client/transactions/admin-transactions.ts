@@ -10,9 +10,9 @@ import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import { isComplete, whileLeading } from '../group-list.ts'
+import { isComplete, whileLeading } from '../admin/group-list.ts'
 import { byLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
-import type { ProducerIdentity } from '../produce-batch.ts'
+import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import { retrying } from '../retrying.ts'
 
 export interface TransactionDescription extends ProducerIdentity {

@@ -1,11 +1,11 @@
 // Which transactions are open in which partitions, and waiting for the markers of one that has ended.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { existingOf } from '../admin-groups.ts'
+import { existingOf } from '../admin/groups.ts'
 import { KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { byTopic, findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
-import type { ProducerIdentity } from '../produce-batch.ts'
+import type { ProducerIdentity } from '../producer/produce-batch.ts'
 import { retrying } from '../retrying.ts'
 import { findProducers, findTransaction, type TransactionDescription } from './admin-transactions.ts'
 

@@ -2,7 +2,7 @@
 
 import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../client-error.ts'
-import { ProduceError } from '../produce-batch.ts'
+import { ProduceError } from '../producer/produce-batch.ts'
 
 export type TransactionFailure =
   /** The transaction is not committed and never will be. Call `abort`; the producer can then begin another one. */

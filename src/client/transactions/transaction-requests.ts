@@ -13,9 +13,9 @@ import { ClientError, isTransient, KafkaError, RequestError, throwIfError } from
 import type { Cluster, RequestLane } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
 import { Coordinator } from '../coordinator.ts'
-import type { CommittedOffset, OffsetCommitter } from '../group-offsets.ts'
+import type { CommittedOffset, OffsetCommitter } from '../consumer/group-offsets.ts'
 import { byTopic, type TopicPartition } from '../partition-offsets.ts'
-import type { ProducerIdentity } from '../produce-batch.ts'
+import type { ProducerIdentity } from '../producer/produce-batch.ts'
 
 /** 1 is KIP-98. In 2 (KIP-890) the epoch rises with each transaction, and brokers add partitions to it themselves. */
 export type TransactionProtocol = 1 | 2

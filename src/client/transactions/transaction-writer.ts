@@ -3,9 +3,9 @@
 
 import type { Cluster } from '../cluster.ts'
 import { keyOf, type TopicPartition } from '../partition-offsets.ts'
-import type { ProducerIdentity } from '../produce-batch.ts'
-import type { ProducerOptions } from '../producer-options.ts'
-import { Producer } from '../producer.ts'
+import type { ProducerIdentity } from '../producer/produce-batch.ts'
+import type { ProducerOptions } from '../producer/producer-options.ts'
+import { Producer } from '../producer/producer.ts'
 import { REQUEST_VERSIONS_MAX, type TransactionProtocol, type TransactionRequests } from './transaction-requests.ts'
 
 export interface TransactionWriterOptions {

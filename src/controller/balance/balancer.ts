@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
-import type { MetadataView } from '../metadata-view.ts'
+import type { MetadataView } from '../metadata/metadata-view.ts'
 import { machineNameOf } from '../placement.ts'
 import { levelRefusal } from '../reassignment/groups.ts'
 import { Absences } from './absences.ts'

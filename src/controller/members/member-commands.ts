@@ -4,10 +4,10 @@
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { isKnown, Level, type LevelRange, rangeText } from '../../base/format-level.ts'
-import type { Decision } from '../../replicated/state-machine.ts'
+import type { Decision } from '../../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed } from '../commands.ts'
-import { levelOf, type MetadataImage } from '../metadata-image.ts'
-import type { MetadataRecord } from '../metadata-records.ts'
+import { levelOf, type MetadataImage } from '../metadata/metadata-image.ts'
+import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
 import { leaveObstacle, removalObstacle } from './removal.ts'
 

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { bool, field, nullable, string } from '../../protocol/schema.ts'
-import type { BrokerImage } from '../metadata-image.ts'
+import type { BrokerImage } from '../metadata/metadata-image.ts'
 import { define, form, nodeId } from '../records/definition.ts'
 import type { MemberImage, MembersImage } from './member-image.ts'
 

@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { MetadataView } from '../metadata-view.ts'
+import type { MetadataView } from '../metadata/metadata-view.ts'
 
 export interface MemberRemoverOptions {
   readonly env: Pick<Env, 'timers' | 'log'>

@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import type { MetadataImage } from '../metadata-image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { machineCount, placementNodes } from '../placement.ts'
 import { followsClusterSize } from '../reassignment/internal-replication.ts'
 import { holdersOf, nodeIdsOf, replicationFactorOf, targetOf } from '../reassignment/membership.ts'

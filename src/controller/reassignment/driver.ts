@@ -6,11 +6,17 @@ import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { eraOf } from '../../base/era.ts'
 import { Level } from '../../base/format-level.ts'
 import type { Env, Timer } from '../../env/env.ts'
-import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
-import type { ReplicatedStateMachine } from '../../replicated/state-machine.ts'
-import { levelOf, logIdOf, METADATA_LOG_ID, type MetadataChange, type MetadataImage } from '../metadata-image.ts'
-import type { MetadataRecord } from '../metadata-records.ts'
-import { applyRecord, type MetadataState } from '../metadata-state.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import type { ReplicatedStateMachine } from '../../replicated-log/state-machine.ts'
+import {
+  levelOf,
+  logIdOf,
+  METADATA_LOG_ID,
+  type MetadataChange,
+  type MetadataImage,
+} from '../metadata/metadata-image.ts'
+import type { MetadataRecord } from '../metadata/metadata-records.ts'
+import { applyRecord, type MetadataState } from '../metadata/metadata-state.ts'
 import { placementNodes } from '../placement.ts'
 import { planTargets } from './evacuation.ts'
 import { votersOn, votersRecords } from './groups.ts'

@@ -4,7 +4,7 @@
 import type { NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { internalTopicsIn } from '../internal-topics.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 import { machineCount, machineNameOf, machineOf, type PlacementNode, placementNodes, rackOf } from '../placement.ts'
 import { fittedReplicationFactor, followsClusterSize, replicationFactorMin } from './internal-replication.ts'
 import { holdersOf, membershipOf, nodeIdsOf, targetOf } from './membership.ts'

@@ -4,8 +4,8 @@ import type { LogId } from '../../base/brand.ts'
 import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
 import type { Voter } from '../../base/voter.ts'
 import { type CommandResult, failed } from '../commands.ts'
-import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata-image.ts'
-import type { MetadataRecord } from '../metadata-records.ts'
+import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
+import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { type GroupMembership, holdersOf, membershipOf, type PartitionKey } from './membership.ts'
 
 function keyOf(id: LogId): PartitionKey {

@@ -2,7 +2,7 @@
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { internalTopicSpec } from '../internal-topics.ts'
-import type { MetadataImage, TopicImage } from '../metadata-image.ts'
+import type { MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
 import { machineCount, oddQuorumSize, type PlacementNode } from '../placement.ts'
 
 export const followsClusterSize = (topic: TopicImage, broker: BrokerConfigs): boolean =>

@@ -3,7 +3,7 @@
 
 import { asOffset, type LeaderEpoch, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
 
 export interface GroupMembership {
   /** The voters that the group was created with. Only these go into a descriptor (law R7). */

@@ -1,7 +1,7 @@
 // Chooses the voters of the metadata log: one, three or five, never two on one machine, in different racks where possible.
 
 import type { NodeId } from '../../base/brand.ts'
-import type { MetadataImage } from '../metadata-image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
 import { machineOf, oddQuorumSize, machineCount, type PlacementNode, rackOf } from '../placement.ts'
 import { type GroupMembership, initialMembership, nodeIdsOf, targetOf } from './membership.ts'
 

@@ -1,10 +1,10 @@
 // Decides the leaders' reports of committed configurations.
 
 import type { LogId } from '../../base/brand.ts'
-import type { Decision } from '../../replicated/state-machine.ts'
+import type { Decision } from '../../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed } from '../commands.ts'
-import type { MetadataImage } from '../metadata-image.ts'
-import type { MetadataRecord } from '../metadata-records.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
+import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import type { ConfigurationReport } from './commands.ts'
 import { groupOf, levelRefusal, votersRecords } from './groups.ts'
 import type { GroupMembership } from './membership.ts'

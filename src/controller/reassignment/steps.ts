@@ -2,7 +2,7 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
-import { METADATA_LOG_ID, type MetadataImage } from '../metadata-image.ts'
+import { METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import { machineNameOf } from '../placement.ts'
 import { type GroupMembership, movingPartitions, nodeIdsOf, without } from './membership.ts'
 import { withStep } from './transitions.ts'

@@ -4,7 +4,7 @@
 // replaced by a step with a higher id, and a reassignment ends only when the leader has confirmed its last step.
 
 import type { Voter } from '../../base/voter.ts'
-import type { MetadataImage } from '../metadata-image.ts'
+import type { MetadataImage } from '../metadata/metadata-image.ts'
 import type { ConfigurationReport } from './commands.ts'
 import { areSameVoters, type GroupMembership, hasVoter, holdersOf, unionOf, without } from './membership.ts'
 

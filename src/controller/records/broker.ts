@@ -2,7 +2,7 @@
 
 import { array, field, int32, nullable, string, struct } from '../../protocol/schema.ts'
 import { withRegistered } from '../members/member-records.ts'
-import type { BrokerImage } from '../metadata-image.ts'
+import type { BrokerImage } from '../metadata/metadata-image.ts'
 import { define, type Form, form, nodeId } from './definition.ts'
 
 const listener = struct([

@@ -5,8 +5,8 @@ import type { NodeId } from '../../base/brand.ts'
 import type { LevelRange } from '../../base/format-level.ts'
 import { decodeVersioned, encodeVersioned, type MessageFormat, versioned } from '../../protocol/message.ts'
 import type { Field, Out, struct, Type } from '../../protocol/schema.ts'
-import type { MetadataChange, MetadataImage, TopicImage } from '../metadata-image.ts'
-import type { MetadataState } from '../metadata-state.ts'
+import type { MetadataChange, MetadataImage, TopicImage } from '../metadata/metadata-image.ts'
+import type { MetadataState } from '../metadata/metadata-state.ts'
 
 export interface RecordDefinition<Fields> {
   /** Names the kind in the log: never changed, never used again. */

@@ -4,7 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import { Level, LEVEL_FEATURE, levelProblem } from '../../base/format-level.ts'
 import { field, int16 } from '../../protocol/schema.ts'
-import { levelOf } from '../metadata-image.ts'
+import { levelOf } from '../metadata/metadata-image.ts'
 import { define, form } from './definition.ts'
 
 export const level = define({

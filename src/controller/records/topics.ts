@@ -2,8 +2,8 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../metadata-image.ts'
-import type { MetadataState } from '../metadata-state.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/metadata-image.ts'
+import type { MetadataState } from '../metadata/metadata-state.ts'
 
 /** Of one record. The codec takes only so many array elements; a topic with more partitions takes several records. */
 export const PARTITIONS_PER_RECORD_MAX = 10_000

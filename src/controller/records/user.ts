@@ -7,7 +7,7 @@ import {
   type ScramMechanism,
 } from '../../security/sasl/scram-credential.ts'
 import { array, bytes, field, int32, int8, string, struct } from '../../protocol/schema.ts'
-import type { UserImage } from '../metadata-image.ts'
+import type { UserImage } from '../metadata/metadata-image.ts'
 import { define, form } from './definition.ts'
 
 export const user = define({

@@ -3,7 +3,7 @@
 import { assert } from '../../base/assert.ts'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { array, field, int32, int64, type Out, string, struct, uuid } from '../../protocol/schema.ts'
-import { logIdOf, type PartitionImage } from '../metadata-image.ts'
+import { logIdOf, type PartitionImage } from '../metadata/metadata-image.ts'
 import { type GroupMembership, holdersOf, nodeIdsOf, targetOf, unionOf } from '../reassignment/membership.ts'
 import { define, type Form, form, nodeId } from './definition.ts'
 import { topicOf, withTopic } from './topics.ts'

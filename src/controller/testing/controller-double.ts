@@ -3,10 +3,10 @@
 import { asNodeId } from '../../base/brand.ts'
 import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
 import type { Logger } from '../../env/env.ts'
-import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
-import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
+import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
+import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { Controller } from '../controller.ts'
-import { METADATA_LOG_ID } from '../metadata-image.ts'
+import { METADATA_LOG_ID } from '../metadata/metadata-image.ts'
 
 export interface ControllerRig {
   readonly controller: Controller

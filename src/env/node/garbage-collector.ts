@@ -6,7 +6,7 @@ export const FLAGS = [
   // By default, each dozen megabytes of buffers start a full collection, which takes over half of a busy node's CPU time.
   '--external-memory-accounted-in-global-limit',
   // V8's own estimate allows only 8 MB of growth at a steady rate, so that pauses decide the p99 latency, and far too much at full load.
-  // This share is affordable only while storage reuses its buffers (`storage/memory-pool.ts`).
+  // This share is affordable only while storage reuses its buffers (`storage/cache/memory-pool.ts`).
   '--heap-growing-percent=40',
   // Little survives a scavenge, so several threads spend more time sharing the work than doing it.
   '--no-parallel-scavenge',

@@ -1,7 +1,7 @@
 // Group offsets are read by topic name, so they count only where the source's log has continued the copy since. A slow fetch may take
 // many rounds to confirm that, so each partition keeps the offsets that are waiting for it.
 
-import type { CommittedOfGroup } from '../../client/all-offsets.ts'
+import type { CommittedOfGroup } from '../../client/admin/all-offsets.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 

@@ -1,11 +1,11 @@
 // Copies the committed offsets of consumer groups and the start offsets of share groups.
 
 import { assert } from '../../base/assert.ts'
-import type { CommittedOfGroup } from '../../client/all-offsets.ts'
+import type { CommittedOfGroup } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { RequestLane } from '../../client/cluster.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { fetchCommitted } from '../../client/group-offsets.ts'
+import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'

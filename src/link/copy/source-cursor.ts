@@ -5,7 +5,7 @@
 // that it has copied, and compares it.
 
 import type { BatchAnchor } from '../../base/topic-link.ts'
-import type { FetchedPlace, FetchPlace } from '../../client/fetch-session.ts'
+import type { FetchedPlace, FetchPlace } from '../../client/consumer/fetch-session.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { BATCH_HEADER_BYTES } from '../../records/batch-header.ts'
 import { COPIED_OFFSET_MAX } from '../../records/copied-batches.ts'

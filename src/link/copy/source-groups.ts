@@ -1,6 +1,6 @@
 // Reads the offsets of all groups of the source for a command that needs the whole picture.
 
-import { allCommitted, type CommittedOfGroup } from '../../client/all-offsets.ts'
+import { allCommitted, type CommittedOfGroup } from '../../client/admin/all-offsets.ts'
 import { isTransient } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retrying } from '../../client/retrying.ts'

@@ -1,6 +1,6 @@
 // The source's topics, and whether they are the ones that were linked.
 
-import { listTopics } from '../../client/admin-topics.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { Backoff } from '../../client/client-env.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'

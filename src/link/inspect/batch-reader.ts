@@ -1,11 +1,11 @@
 // Reads the batches of one partition as they are stored, with the outcome of their transactions.
 
 import { crc32c } from '../../base/crc32c.ts'
-import { AbortedFilter } from '../../client/aborted-filter.ts'
+import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { CONSUMER_DEFAULTS } from '../../client/consumer-options.ts'
-import { fetchBatches, type FetchedBatches } from '../../client/fetch-request.ts'
+import { CONSUMER_DEFAULTS } from '../../client/consumer/consumer-options.ts'
+import { fetchBatches, type FetchedBatches } from '../../client/consumer/fetch-request.ts'
 import { byLeader, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

@@ -1,6 +1,6 @@
 // Whether the destination can hold the topics that a link would create.
 
-import { createTopic } from '../../client/admin-topics.ts'
+import { createTopic } from '../../client/admin/topics.ts'
 import { isTransient, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'

@@ -1,7 +1,7 @@
 // What the source has of the chosen topics that no promotion will bring here.
 
 import { isLinked } from '../../base/topic-link.ts'
-import { listTopics } from '../../client/admin-topics.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { listLedTopics } from '../copy/source-topics.ts'

@@ -1,6 +1,6 @@
 // Whether the destination would authorize a link's writes. The requests name a topic id that no topic has, so they change nothing.
 
-import { atController } from '../../client/admin-topics.ts'
+import { atController } from '../../client/admin/topics.ts'
 import { throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'

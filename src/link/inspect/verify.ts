@@ -1,8 +1,8 @@
 // Reads the linked topics from both clusters and compares them. It writes nothing, and may run beside the link.
 
 import { isLinked, isStoppedForGood } from '../../base/topic-link.ts'
-import { configsOfTopics } from '../../client/admin-configs.ts'
-import { listTopics } from '../../client/admin-topics.ts'
+import { configsOfTopics } from '../../client/admin/configs.ts'
+import { listTopics } from '../../client/admin/topics.ts'
 import { KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'

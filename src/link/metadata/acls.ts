@@ -1,8 +1,8 @@
 // Keeps the ACLs that a link created equal to the source's (decision 0053).
 
 import type { LinkProblem, Severity } from '../../base/link-report.ts'
-import { asCreation, asFilter, findAccessRules } from '../../client/admin-access.ts'
-import { describeConfig } from '../../client/admin-configs.ts'
+import { asCreation, asFilter, findAccessRules } from '../../client/admin/acls.ts'
+import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { createAcls } from '../../protocol/messages/create-acls.ts'
@@ -17,7 +17,7 @@ import {
   ruleText,
   takesPattern,
   WILDCARD,
-} from '../../security/access-rule.ts'
+} from '../../security/acl-binding.ts'
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
 import { ruleHost } from '../../security/rule-host.ts'
 import { LinkError } from '../link-types.ts'

@@ -1,6 +1,6 @@
 // Changes many ACLs or quotas in few requests. The cluster's refusal of one item does not affect the others.
 
-import { atController } from '../../client/admin-topics.ts'
+import { atController } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { defaultsFrom } from '../../backup/topic-defaults.ts'
 import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
-import type { ConfigOrigin } from '../../client/admin-configs.ts'
+import type { ConfigOrigin } from '../../client/admin/configs.ts'
 import { translateConfigs, type Translation } from './config-translation.ts'
 
 type Texts = Readonly<Record<string, string>>

@@ -5,7 +5,7 @@ import { LONG_MAX_TEXT } from '../../base/config/definition.ts'
 import { parseConfig } from '../../base/config/parse.ts'
 import { topicConfigs } from '../../base/config/topic-configs.ts'
 import { definitionOf } from '../../base/config/validate.ts'
-import type { ConfigEntry } from '../../client/admin-configs.ts'
+import type { ConfigEntry } from '../../client/admin/configs.ts'
 
 type Entry = Pick<ConfigEntry, 'name' | 'value' | 'source'>
 

@@ -2,11 +2,11 @@
 // recorded before it is created, and forgotten after it is removed.
 
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
-import { createTopic, describeTopics } from '../../client/admin-topics.ts'
+import { createTopic, describeTopics } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
-import { Producer } from '../../client/producer.ts'
+import { Producer } from '../../client/producer/producer.ts'
 import { recordsOf } from '../../records/read.ts'
 import { sha256Text } from '../../security/sha256.ts'
 import { storedBatches } from '../inspect/batch-reader.ts'

@@ -1,7 +1,7 @@
 // Keeps the client quotas that a link set equal to the source's. A value that an operator set here stays.
 
 import type { LinkProblem, Severity } from '../../base/link-report.ts'
-import { listQuotas } from '../../client/admin-quotas.ts'
+import { listQuotas } from '../../client/admin/quotas.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import {

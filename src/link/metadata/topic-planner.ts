@@ -2,8 +2,8 @@
 
 import { readTopicDefaults } from '../../backup/topic-defaults.ts'
 import { LINK_LEDGER_TOPIC } from '../../base/link-status.ts'
-import { configsOfTopics } from '../../client/admin-configs.ts'
-import { createTopic } from '../../client/admin-topics.ts'
+import { configsOfTopics } from '../../client/admin/configs.ts'
+import { createTopic } from '../../client/admin/topics.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { retrying } from '../../client/retrying.ts'

@@ -2,11 +2,11 @@
 
 import { isStoppedForGood, type PartitionLink } from '../../base/topic-link.ts'
 import { visibleText } from '../../base/visible-text.ts'
-import { type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/all-offsets.ts'
+import { type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
 import { sleepBy } from '../../client/client-env.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { describeGroupsAt } from '../../client/group-descriptions.ts'
+import { describeGroupsAt } from '../../client/admin/group-descriptions.ts'
 import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import { STOPPED_ADVICE } from '../copy/partition-copy.ts'

@@ -6,9 +6,9 @@ import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import type { Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { buildBatch, type BatchOptions } from '../../records/build.ts'
-import type { OlderRecords } from '../../replicated/older-records.ts'
-import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
-import { ReplicatedLogDouble } from '../../replicated/testing/double.ts'
+import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Partition } from '../partition.ts'
 
 export const NOW_MS = 1_700_000_000_000

@@ -10,7 +10,7 @@ import {
   searchTxnIndex,
   TXNINDEX_ENTRY_BYTES,
   type TxnIndexEntry,
-} from '../../storage/txnindex-format.ts'
+} from '../../storage/indexes/txnindex-format.ts'
 import type { TxnIndexSummary } from './aborted-checkpoint.ts'
 
 export const TXNINDEX_ENTRIES_MAX = 4096

@@ -1,7 +1,7 @@
 // Tells which of the batches that were read belong to aborted transactions.
 
 import * as header from '../../records/batch-header.ts'
-import type { AbortedRange } from '../../replicated/older-records.ts'
+import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 
 export class AbortedSet {
   readonly #byProducer: ReadonlyMap<number, readonly AbortedRange[]>

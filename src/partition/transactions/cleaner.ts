@@ -6,7 +6,7 @@ import type { Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
 import { deleteHorizonAt } from '../../records/filter.ts'
 import { hasTransactionalBatch, markerAt } from '../../records/markers.ts'
-import type { AbortedRange } from '../../replicated/older-records.ts'
+import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import { AbortedSet } from './aborted-set.ts'
 

@@ -10,24 +10,24 @@ import type { Clock, Logger } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildMarker, type EndTransactionMarker } from '../../records/markers.ts'
-import type { AppendResult, ReplicatedLog } from '../../replicated/replicated-log.ts'
+import type { AppendResult, ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import {
   type CoordinatorPosition,
   isPositionBelow,
   type TransactionMarker,
   type TransactionParticipant,
   type UnendedTransaction,
-} from '../../replicated/transaction-ports.ts'
+} from '../../replicated-log/transaction-ports.ts'
 import type {
   JoinGuard,
   ProducerAtEpoch,
   TransactionalAppender,
   TransactionalRefusal,
   VerifiedJoin,
-} from '../../replicated/transactional-appends.ts'
+} from '../../replicated-log/transactional-appends.ts'
 import { commitErrorCode, rejectionErrorCode } from '../errors.ts'
 import { checkLeader } from '../leader-check.ts'
-import type { ProducerTracker } from '../producer-tracker.ts'
+import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import type { OpenTransaction } from './ledger.ts'
 
 const PRODUCER_EPOCH_MAX = 0x7fff

@@ -8,7 +8,7 @@
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { ByteReader, ByteWriter, FormatError } from '../../storage/byte-io.ts'
-import type { ProducerEntry } from '../producer-state.ts'
+import type { ProducerEntry } from '../producers/producer-state.ts'
 import type { EndingTransaction, LedgerImage, OpenTransaction } from './ledger.ts'
 
 const WITHOUT_MARKER = 0

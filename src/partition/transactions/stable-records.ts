@@ -4,10 +4,10 @@
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
-import type { AbortedRange, OlderRecords } from '../../replicated/older-records.ts'
-import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import type { AbortedRange, OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type StoredBytes, StoreError } from '../../storage/store.ts'
-import type { ProducerTracker } from '../producer-tracker.ts'
+import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import type { AbortedIndex } from './aborted-index.ts'
 import { abortedAmong } from './aborted-set.ts'
 

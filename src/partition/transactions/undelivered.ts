@@ -3,7 +3,7 @@
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 import * as header from '../../records/batch-header.ts'
-import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
 import type { StableRecords } from './stable-records.ts'
 import { AbortedSet } from './aborted-set.ts'

@@ -6,13 +6,13 @@
 //   type 2, acknowledgement:  the offsets of `durable` and of `accepted`
 
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
-import type { EntrySpace } from '../../cluster/transport/frame-builder.ts'
+import type { EntrySpace } from '../../peers/transport/frame-builder.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { NO_STARTS } from '../../raft/log-view.ts'
 import type { AppendAck, AppendRequest } from '../../raft/messages.ts'
 import { int32At, int64At, putInt32, putInt64 } from '../../records/batch-header.ts'
-import type { AppendPlan } from '../append-frame.ts'
-import { batchesOf, NO_PAYLOAD, type WireBatch } from '../group-codec.ts'
+import type { AppendPlan } from '../leader/append-frame.ts'
+import { batchesOf, NO_PAYLOAD, type WireBatch } from '../group/group-codec.ts'
 
 const APPEND = 1
 const ACK = 2

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
-import type { AppendPlan } from '../append-frame.ts'
+import type { AppendPlan } from '../leader/append-frame.ts'
 import { at } from '../testing/fake-log.ts'
 import { FreshBatches } from './fresh-batches.ts'
 

@@ -3,7 +3,7 @@
 
 import type { Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
-import type { AppendPlan } from '../append-frame.ts'
+import type { AppendPlan } from '../leader/append-frame.ts'
 import type { BatchRun } from './entry-codec.ts'
 
 /** A larger run is cheaper as a frame of its own, which is not copied and is checksummed once for all followers. */

@@ -6,13 +6,13 @@ import type { Env } from '../../env/env.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { openStore } from '../../storage/open-store.ts'
 import type { Store } from '../../storage/store.ts'
-import { Formation, type FormationOptions } from '../../cluster/formation.ts'
-import type { RaftGroup } from '../group.ts'
+import { Formation, type FormationOptions } from '../../peers/formation.ts'
+import type { RaftGroup } from '../group/group.ts'
 import { MultiRaft } from '../multiraft.ts'
 import { DEFAULT_TIMING } from '../options.ts'
 import { SILENT_LISTENER } from './sim-members.ts'
 import { ScriptedPeer } from './scripted-peer.ts'
-import { hostName, RAFT_PORT, SECRET } from '../../cluster/transport/testing/sim-node.ts'
+import { hostName, RAFT_PORT, SECRET } from '../../peers/transport/testing/sim-node.ts'
 
 export const GROUP = asLogId('group-0')
 const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1e9, indexIntervalBytes: 4096 }

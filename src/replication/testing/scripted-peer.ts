@@ -8,11 +8,11 @@ import type { Simulation } from '../../env/sim/simulation.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import type { Message } from '../../raft/messages.ts'
-import { FrameKind } from '../../cluster/frame-kinds.ts'
-import { decodeGroupMessage, encodeGroupMessage, type GroupMessage } from '../group-codec.ts'
-import { Liveness } from '../../cluster/liveness/liveness.ts'
-import { hostName, RAFT_PORT, SECRET } from '../../cluster/transport/testing/sim-node.ts'
-import { type Lane, Transport } from '../../cluster/transport/transport.ts'
+import { FrameKind } from '../../peers/frame-kinds.ts'
+import { decodeGroupMessage, encodeGroupMessage, type GroupMessage } from '../group/group-codec.ts'
+import { Liveness } from '../../peers/liveness/liveness.ts'
+import { hostName, RAFT_PORT, SECRET } from '../../peers/transport/testing/sim-node.ts'
+import { type Lane, Transport } from '../../peers/transport/transport.ts'
 
 export class ScriptedPeer {
   readonly nodeId: number

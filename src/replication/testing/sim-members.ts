@@ -9,11 +9,11 @@ import { buildBatch } from '../../records/build.ts'
 import { dataRecordsIn } from '../../records/read.ts'
 import { openStore } from '../../storage/open-store.ts'
 import type { Store } from '../../storage/store.ts'
-import type { GroupListener } from '../group-listener.ts'
-import type { RaftGroup } from '../group.ts'
+import type { GroupListener } from '../group/group-listener.ts'
+import type { RaftGroup } from '../group/group.ts'
 import { MultiRaft } from '../multiraft.ts'
 import { DEFAULT_TIMING } from '../options.ts'
-import { hostName, RAFT_PORT, SECRET } from '../../cluster/transport/testing/sim-node.ts'
+import { hostName, RAFT_PORT, SECRET } from '../../peers/transport/testing/sim-node.ts'
 
 export const GROUP = asLogId('group-0')
 const CONFIG = { segmentBytes: 4096, segmentMs: 1e9, indexIntervalBytes: 256 }

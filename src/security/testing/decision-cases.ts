@@ -2,11 +2,11 @@
 // Names, principals and hosts are few and alike, so that most questions meet several rules.
 
 import { below, pick, type Random, seeded } from '../../protocol/testing/random.ts'
-import { type AccessRule, PatternType, Permission, WILDCARD } from '../access-rule.ts'
-import { AccessRules } from '../access-rules.ts'
+import { type AccessRule, PatternType, Permission, WILDCARD } from '../acl-binding.ts'
+import { AccessRules } from '../acl-index.ts'
 import { ANONYMOUS } from '../principal.ts'
 import { AclOperation, AclResource } from '../rights.ts'
-import { RuleAuthorizer } from '../rule-authorizer.ts'
+import { RuleAuthorizer } from '../acl-authorizer.ts'
 
 export const SCENARIOS = 200
 const QUESTIONS = 500

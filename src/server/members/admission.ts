@@ -3,9 +3,9 @@
 
 import type { NodeId } from '../../base/brand.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
-import { isSameAddress, type Member, type MemberList } from '../../cluster/membership/member-list.ts'
-import type { JoinRequest, MemberResponse } from '../../cluster/membership/member-messages.ts'
-import type { MemberTable } from '../../cluster/membership/membership.ts'
+import { isSameAddress, type Member, type MemberList } from '../../peers/membership/member-list.ts'
+import type { JoinRequest, MemberResponse } from '../../peers/membership/member-messages.ts'
+import type { MemberTable } from '../../peers/membership/membership.ts'
 import { type ControllerCommands, isUndecided } from '../../controller/commands.ts'
 import type { Store } from '../../storage/store.ts'
 

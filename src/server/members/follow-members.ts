@@ -1,11 +1,11 @@
 // Carries joins and removals from the metadata into this node's list of members.
 
 import { Level } from '../../base/format-level.ts'
-import type { Member } from '../../cluster/membership/member-list.ts'
-import type { MemberTable } from '../../cluster/membership/membership.ts'
-import type { PeerAddress } from '../../cluster/transport/transport.ts'
-import { levelOf, type MetadataImage } from '../../controller/metadata-image.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import type { Member } from '../../peers/membership/member-list.ts'
+import type { MemberTable } from '../../peers/membership/membership.ts'
+import type { PeerAddress } from '../../peers/transport/transport.ts'
+import { levelOf, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { NetAddress } from '../../env/network.ts'
 
 /** `configured`: the addresses in this node's options, for founders that have not registered. Returns the function that stops it. */

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
-import { writeMemberFile } from '../../cluster/membership/member-file.ts'
+import { writeMemberFile } from '../../peers/membership/member-file.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import type { ClusterOptions } from '../cluster-options.ts'
 import { SIM_SECRET, SimCluster } from '../testing/sim-cluster.ts'

@@ -1,7 +1,7 @@
 // Which node this process is, decided from its options and the member file before anything is opened.
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
-import { type MemberFile, readMemberFile } from '../../cluster/membership/member-file.ts'
+import { type MemberFile, readMemberFile } from '../../peers/membership/member-file.ts'
 import type { Env } from '../../env/env.ts'
 import { type ClusterOptions, founderOf, raftAddressOf } from '../cluster-options.ts'
 import { type ChronikOptions, OptionsError } from '../options.ts'

@@ -1,6 +1,6 @@
 // Ends the waits of a node's start when it turns out that the node was removed: nobody would ever respond to it.
 
-import type { MemberTable } from '../../cluster/membership/membership.ts'
+import type { MemberTable } from '../../peers/membership/membership.ts'
 
 /** The directory has a new identity, or has lost its old one: the node closes everything and starts again. */
 export class IdentityChanged extends Error {

@@ -1,6 +1,6 @@
 // Sets the data of a removed node aside, so that its directory can join again as a new node. Nothing is deleted.
 
-import { type MemberFile, writeMemberFile } from '../../cluster/membership/member-file.ts'
+import { type MemberFile, writeMemberFile } from '../../peers/membership/member-file.ts'
 import type { Env } from '../../env/env.ts'
 
 const LOCK_FILE = 'lock'

@@ -2,9 +2,9 @@
 // same options. So an empty directory listens at the listed address for one round of redials before it becomes standalone (law R6).
 
 import type { NodeId } from '../../base/brand.ts'
-import { FormationError } from '../../cluster/formation.ts'
-import { FoundingDelay } from '../../cluster/founding-delay.ts'
-import { Transport } from '../../cluster/transport/transport.ts'
+import { FormationError } from '../../peers/formation.ts'
+import { FoundingDelay } from '../../peers/founding-delay.ts'
+import { Transport } from '../../peers/transport/transport.ts'
 import type { Env } from '../../env/env.ts'
 import { type NetAddress, NetError } from '../../env/network.ts'
 

@@ -2,8 +2,8 @@
 // (law R6, decision 0058). The reason is kept as plain text in the data directory; no data is deleted.
 
 import { hostPort } from '../../base/hosts.ts'
-import type { OtherCluster } from '../../cluster/membership/duplicate-cluster.ts'
-import type { MemberList } from '../../cluster/membership/member-list.ts'
+import type { OtherCluster } from '../../peers/membership/duplicate-cluster.ts'
+import type { MemberList } from '../../peers/membership/member-list.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
 import { readFileIfThere, writeFileWhole } from '../../storage/files.ts'

@@ -2,13 +2,13 @@
 // simulated test and the scenario with real processes share it.
 
 import assert from 'node:assert/strict'
-import { alterConfig } from '../../client/admin-configs.ts'
-import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '../../client/admin-topics.ts'
+import { alterConfig } from '../../client/admin/configs.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, listTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, NO_MEMBER } from '../../client/group-offsets.ts'
-import { Producer } from '../../client/producer.ts'
+import { commitOffsets, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
+import { Producer } from '../../client/producer/producer.ts'
 
 export const REMEDIES = ['delete', 'retention', 'trim', 'remove damaged.1', 'enlarge'] as const
 export type Remedy = (typeof REMEDIES)[number]

@@ -1,14 +1,14 @@
 // Test support: two simulated clusters with a link between them, and dumps of their logs.
 
 import { currentProblems } from '../../base/link-report.ts'
-import { AbortedFilter } from '../../client/aborted-filter.ts'
-import { describeConfig } from '../../client/admin-configs.ts'
+import { AbortedFilter } from '../../client/consumer/aborted-filter.ts'
+import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError, throwIfError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
-import { type Isolation, ISOLATION_CODES } from '../../client/consumer-options.ts'
+import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-options.ts'
 import { Coordinator } from '../../client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../client/consumer/group-offsets.ts'
 import { byLeader, findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
 import type { Env } from '../../env/env.ts'

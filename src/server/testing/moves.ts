@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import type { LogId } from '../../base/brand.ts'
-import { logIdOf } from '../../controller/metadata-image.ts'
-import type { MetadataView } from '../../controller/metadata-view.ts'
+import { logIdOf } from '../../controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { ObservedGroup } from '../../replication/observer.ts'
 import type { SimCluster } from './sim-cluster.ts'
 

@@ -1,8 +1,8 @@
 // Test support: transactions written step by step, and what consumers see of them.
 
 import type { Cluster } from '../../client/cluster.ts'
-import type { Isolation } from '../../client/consumer-options.ts'
-import { Consumer } from '../../client/consumer.ts'
+import type { Isolation } from '../../client/consumer/consumer-options.ts'
+import { Consumer } from '../../client/consumer/consumer.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import { ShareConsumer } from '../../client/share/share-consumer.ts'
 import {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { VirtualTime } from '../../replicated/testing/virtual-time.ts'
+import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { NO_DELIVERY_TOTALS, type StateBatch } from '../state/share-state.ts'
 import { StateWriter } from './state-writer.ts'
 

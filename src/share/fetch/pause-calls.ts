@@ -1,8 +1,8 @@
 // The RPC by which a node stops the other nodes' deliveries to one member of a share group (`CallMethod.SHARE_PAUSE`).
 
 import type { NodeId } from '../../base/brand.ts'
-import { CallMethod } from '../../cluster/methods.ts'
-import { CallError } from '../../cluster/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
+import { CallError } from '../../peers/rpc.ts'
 import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../../protocol/message.ts'
 import { bool, field, int32, string } from '../../protocol/schema.ts'
 import type { ShareCluster } from '../ports.ts'

@@ -1,10 +1,10 @@
 // The share coordinator of this node: one shard for each local replica of `__share_group_state`.
 
-import { CallMethod } from '../../cluster/methods.ts'
+import { CallMethod } from '../../peers/methods.ts'
 import { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
-import type { ReplicatedLog } from '../../replicated/replicated-log.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ShareCluster } from '../ports.ts'
 import {
   bareStateResult,
@@ -13,7 +13,7 @@ import {
   type StateCommand,
   type StateCommandResult,
 } from './state-commands.ts'
-import { ShareStateShard, type ShareStateShardOptions } from './state-shard.ts'
+import { ShareStateShard, type ShareStateShardOptions } from './state-partition.ts'
 import type { StoredShareState } from './state-table.ts'
 
 /** An RPC response is closed once it has this many states and state batches. A message may have a million array elements. */

@@ -2,8 +2,8 @@
 // executed directly. A command is retried while its coordinator moves.
 
 import type { NodeId } from '../../base/brand.ts'
-import { CallError } from '../../cluster/rpc.ts'
-import { CallMethod } from '../../cluster/methods.ts'
+import { CallError } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'

@@ -2,7 +2,7 @@
 
 import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
-import type { TierMetadata } from '../clean-metadata.ts'
+import type { TierMetadata } from '../clean/clean-metadata.ts'
 import type { TierChangeOutcome } from '../tier-register.ts'
 
 export class TierMetadataDouble implements TierMetadata {

@@ -3,7 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../cluster/rpc.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import { decodeVersioned, encodeVersioned, join } from '../../protocol/message.ts'

@@ -2,7 +2,7 @@
 //
 // Request: int8 kind, int16 version, items. Response: int16 version, results.
 
-import { CallMethod } from '../../cluster/methods.ts'
+import { CallMethod } from '../../peers/methods.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type MessageFormat, versioned } from '../../protocol/message.ts'
 import {

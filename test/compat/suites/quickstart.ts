@@ -2,7 +2,7 @@
 // promises must be in the topic.
 
 import path from 'node:path'
-import { QUICKSTART_TOPIC, quickstarts, type Quickstart } from '../../../src/cli/quickstart.ts'
+import { QUICKSTART_TOPIC, quickstarts, type Quickstart } from '../../../src/cli/start/quickstart.ts'
 import { check } from '../clients/host.ts'
 import { kafkaLibraries } from '../install.ts'
 import { run, runOk } from '../../../src/chaos/processes/process.ts'

@@ -2,9 +2,9 @@
 // COMPAT_SHARE_SECONDS says for how long (default 40).
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { alterConfig } from '../../../src/client/admin-configs.ts'
-import { createTopic } from '../../../src/client/admin-topics.ts'
-import { Consumer } from '../../../src/client/consumer.ts'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { findShareOffsets } from '../../../src/client/share/admin-share-offsets.ts'
 import { check } from '../clients/host.ts'
 import { GROUP, TIMEOUT_MS, Trial } from '../groups/trial.ts'

@@ -3,7 +3,7 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { Driver, type Delivery, type RunningLoad } from '../../../src/chaos/clients/driver.ts'

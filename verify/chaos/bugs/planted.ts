@@ -1,8 +1,8 @@
 // Errors of the worst kinds, and who has to find each: a chaos run whose nodes have it, or the simulator. None of this is in the
 // package, and no switch there leads here.
 
-import { ProducerTracker } from '../../../src/partition/producer-tracker.ts'
-import { SequenceJudge } from '../../../src/partition/sequence-judge.ts'
+import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
+import { SequenceJudge } from '../../../src/partition/producers/sequence-validator.ts'
 import { BUGS } from '../../sim/bugs.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { replace, replaceGetter } from '../../sim/replace.ts'

@@ -6,7 +6,7 @@
 // poll brought of a partition, TOKEN being the first line of the value; `failed TEXT` for every error that the client's user is told.
 
 import { Cluster } from '../../../src/client/cluster.ts'
-import { GroupConsumer } from '../../../src/client/group-consumer.ts'
+import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { tokenOf } from '../../../src/chaos/history/tokens.ts'

@@ -2,9 +2,9 @@
 // refused for a while comes again, in order: so nobody is told that its order is broken, which would have it take a new epoch and send
 // again what may be in the log already.
 
-import { createTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { scrape } from '../../../src/chaos/scrape.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
@@ -22,7 +22,7 @@ const LARGE_TOPIC = 'large'
 const LARGE_VALUE = new Uint8Array(900_000)
 const TIMEOUT_MS = 120_000
 const DOWN_MS = 300
-/** Less than what is refused alike is awaited (`src/partition/missing-batches.ts`). */
+/** Less than what is refused alike is awaited (`src/partition/producers/missing-batches.ts`). */
 const FULL_MS = 4_000
 
 export const idempotence: Scenario = {

@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
-import { damageJournal } from '../../../src/storage/damage-journal.ts'
+import { damageJournal } from '../../../src/storage/recovery/damage-journal.ts'
 import { nextAcknowledgement } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { Scenario } from '../scenario.ts'

@@ -1,8 +1,8 @@
 // The formats of one build: that of the sources beside which this file lies.
 
-import { Rpc } from '../../../src/cluster/rpc.ts'
-import { FrameKind } from '../../../src/cluster/frame-kinds.ts'
-import { CallMethod } from '../../../src/cluster/methods.ts'
+import { Rpc } from '../../../src/peers/rpc.ts'
+import { FrameKind } from '../../../src/peers/frame-kinds.ts'
+import { CallMethod } from '../../../src/peers/methods.ts'
 import { Reader } from '../../../src/protocol/reader.ts'
 import { groupCalls } from './calls.ts'
 import { controllerCalls } from './commands.ts'

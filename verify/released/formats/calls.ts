@@ -3,14 +3,14 @@
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId, type NodeId } from '../../../src/base/brand.ts'
 import type { Timers } from '../../../src/env/env.ts'
-import type { Rpc } from '../../../src/cluster/rpc.ts'
-import type { RaftGroup } from '../../../src/replication/group.ts'
-import { Healing } from '../../../src/replication/healing.ts'
-import { LeaderTransfers, type TransferNode } from '../../../src/replication/leader-transfers.ts'
-import { LossAcceptance } from '../../../src/replication/loss-acceptance.ts'
-import type { CallMethod } from '../../../src/cluster/methods.ts'
-import { QuorumDescriptions } from '../../../src/replication/quorum.ts'
-import { ManualTimers } from '../../../src/cluster/testing/manual-timers.ts'
+import type { Rpc } from '../../../src/peers/rpc.ts'
+import type { RaftGroup } from '../../../src/replication/group/group.ts'
+import { Healing } from '../../../src/replication/loss/healing.ts'
+import { LeaderTransfers, type TransferNode } from '../../../src/replication/leader/leader-transfers.ts'
+import { LossAcceptance } from '../../../src/replication/loss/loss-acceptance.ts'
+import type { CallMethod } from '../../../src/peers/methods.ts'
+import { QuorumDescriptions } from '../../../src/replication/leader/quorum.ts'
+import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 
 export interface Conversation {

@@ -2,21 +2,17 @@
 
 import { asNodeId } from '../../../src/base/brand.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
-import { Formation, type FormationOptions } from '../../../src/cluster/formation.ts'
+import { Formation, type FormationOptions } from '../../../src/peers/formation.ts'
 import {
   decodeStatus,
   encodeStatus,
   type FormationStatus,
   STATUS_VERSION,
-} from '../../../src/cluster/formation-status.ts'
-import { ManualTimers } from '../../../src/cluster/testing/manual-timers.ts'
-import { AcceptorHandshake, DiallerHandshake } from '../../../src/cluster/transport/handshake.ts'
-import {
-  decodeMessage,
-  encodeMessage,
-  type HandshakeMessage,
-} from '../../../src/cluster/transport/handshake-messages.ts'
-import type { PeerAddress } from '../../../src/cluster/transport/transport.ts'
+} from '../../../src/peers/formation-status.ts'
+import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
+import { AcceptorHandshake, DiallerHandshake } from '../../../src/peers/transport/handshake.ts'
+import { decodeMessage, encodeMessage, type HandshakeMessage } from '../../../src/peers/transport/handshake-messages.ts'
+import type { PeerAddress } from '../../../src/peers/transport/transport.ts'
 import { type Format, format } from './format.ts'
 
 const [one, two] = [asNodeId(1), asNodeId(2 ** 31 - 1)]

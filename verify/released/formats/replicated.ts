@@ -8,14 +8,14 @@ import {
   logIdOf,
   METADATA_LOG_DIRECTORY,
   METADATA_LOG_ID,
-} from '../../../src/controller/metadata-image.ts'
+} from '../../../src/controller/metadata/metadata-image.ts'
 import {
   decodeMetadataRecord,
   encodeMetadataRecord,
   type MetadataRecord,
-} from '../../../src/controller/metadata-records.ts'
-import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/controller/metadata-snapshot.ts'
-import { applyMetadata, EMPTY_METADATA } from '../../../src/controller/metadata-state.ts'
+} from '../../../src/controller/metadata/metadata-records.ts'
+import { decodeMetadataSnapshot, encodeMetadataSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
+import { applyMetadata, EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
 import { groupPartition } from '../../../src/groups/group-partition.ts'
 import {
   decodeGroupRecord,
@@ -24,9 +24,13 @@ import {
   type OffsetEntry,
   type OffsetRecord,
 } from '../../../src/groups/group-records.ts'
-import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from '../../../src/replication/descriptor.ts'
-import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../../src/partition/producer-snapshot.ts'
-import { type ProducerEntry, ProducerState } from '../../../src/partition/producer-state.ts'
+import {
+  decodeDescriptor,
+  encodeDescriptor,
+  type RaftConfiguration,
+} from '../../../src/replication/group/descriptor.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../../src/partition/producers/producer-snapshot.ts'
+import { type ProducerEntry, ProducerState } from '../../../src/partition/producers/producer-state.ts'
 import { type Format, format } from './format.ts'
 
 const LARGE = 2 ** 40 + 77

@@ -7,7 +7,7 @@ import { buildBatch, type NewRecord } from '../../../src/records/build.ts'
 import { fillerBatch } from '../../../src/records/filler.ts'
 import { recordsOf } from '../../../src/records/read.ts'
 import { ByteReader, ByteWriter } from '../../../src/storage/byte-io.ts'
-import { decodeCheckpoint, encodeCheckpoint } from '../../../src/storage/checkpoint.ts'
+import { decodeCheckpoint, encodeCheckpoint } from '../../../src/storage/journal/checkpoint.ts'
 import {
   decodeFrameHead,
   decodeSlotHead,
@@ -16,12 +16,12 @@ import {
   frameCrc,
   type FrameHead,
   type SlotHead,
-} from '../../../src/storage/journal-frame.ts'
-import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal-record.ts'
-import { NodeState } from '../../../src/storage/node-state.ts'
-import type { JournalPlace, Piece } from '../../../src/storage/piece.ts'
-import { SegmentIndex } from '../../../src/storage/segment-index.ts'
-import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/snapshots.ts'
+} from '../../../src/storage/journal/journal-frame.ts'
+import { decodeRecord, encodeRecord, type JournalRecord } from '../../../src/storage/journal/journal-record.ts'
+import { NodeState } from '../../../src/storage/journal/node-state.ts'
+import type { JournalPlace, Piece } from '../../../src/storage/cache/piece.ts'
+import { SegmentIndex } from '../../../src/storage/indexes/segment-index.ts'
+import { decodeSnapshot, encodeSnapshot } from '../../../src/storage/log/snapshots.ts'
 import { type Format, format } from './format.ts'
 
 /** Needs more than 32 bits. */

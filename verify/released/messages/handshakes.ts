@@ -9,12 +9,8 @@ import {
   encodeMemberMessage,
   type MemberRequest,
   type MemberResponse,
-} from '../../../src/cluster/membership/member-messages.ts'
-import {
-  decodeMessage,
-  encodeMessage,
-  type HandshakeMessage,
-} from '../../../src/cluster/transport/handshake-messages.ts'
+} from '../../../src/peers/membership/member-messages.ts'
+import { decodeMessage, encodeMessage, type HandshakeMessage } from '../../../src/peers/transport/handshake-messages.ts'
 import { roundTrip, type Sample } from './sample.ts'
 
 type ByKind<Message extends { readonly kind: string }> = {

@@ -5,11 +5,11 @@ import { SkippedOffsets, type SkippedOffsetsOptions } from '../../../src/admin/m
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
 import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { Level, LEVEL_FEATURE } from '../../../src/base/format-level.ts'
-import { CallMethod } from '../../../src/cluster/methods.ts'
-import type { CallHandler, Rpc } from '../../../src/cluster/rpc.ts'
-import { ManualTimers } from '../../../src/cluster/testing/manual-timers.ts'
+import { CallMethod } from '../../../src/peers/methods.ts'
+import type { CallHandler, Rpc } from '../../../src/peers/rpc.ts'
+import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import type { ReplicatedLog } from '../../../src/replicated/replicated-log.ts'
+import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
 import { talk } from '../talk.ts'
@@ -118,15 +118,15 @@ export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
 /** The RPCs whose bytes are pinned beside their code: the test file, and the test's name. */
 export const PINNED_ELSEWHERE: Readonly<Partial<Record<MethodName, readonly [file: string, test: string]>>> = {
   CONTROLLER: ['verify/released/messages.test.ts', 'every controller command has a fixture'],
-  BUILD: ['src/cluster/peer-levels.test.ts', 'a build says its levels and its version'],
-  STOPPING: ['src/cluster/stop-order.test.ts', 'what nodes tell each other keeps its bytes'],
+  BUILD: ['src/peers/peer-levels.test.ts', 'a build says its levels and its version'],
+  STOPPING: ['src/peers/stop-order.test.ts', 'what nodes tell each other keeps its bytes'],
   TRANSACTION_COORDINATOR: ['src/transactions/rpc/messages.test.ts', 'a join'],
   TRANSACTION_MARKERS: ['src/transactions/rpc/messages.test.ts', 'a marker'],
   SHARE_STATE: ['src/share/rpc-formats.test.ts', 'the RPCs of level 10'],
   SHARE_PARTITION: ['src/share/rpc-formats.test.ts', 'the RPCs of level 10'],
   SHARE_PAUSE: ['src/share/rpc-formats.test.ts', 'the RPC of level 15'],
-  SCHEMA_REGISTRY: ['src/registry/formats.test.ts', 'the records and RPCs of level 11'],
-  CATCH_UPS: ['src/replication/catch-up-calls.test.ts', 'CATCH_UPS'],
-  CATCH_UP_CREDIT: ['src/replication/catch-up-calls.test.ts', 'CATCH_UP_CREDIT'],
-  VERIFY_REMOTE: ['src/replication/catch-up-calls.test.ts', 'VERIFY_REMOTE'],
+  SCHEMA_REGISTRY: ['src/schema-registry/formats.test.ts', 'the records and RPCs of level 11'],
+  CATCH_UPS: ['src/replication/catch-up/catch-up-calls.test.ts', 'CATCH_UPS'],
+  CATCH_UP_CREDIT: ['src/replication/catch-up/catch-up-calls.test.ts', 'CATCH_UP_CREDIT'],
+  VERIFY_REMOTE: ['src/replication/catch-up/catch-up-calls.test.ts', 'VERIFY_REMOTE'],
 }

@@ -1,6 +1,6 @@
 // A member of the classic protocol, eager or cooperative (KIP-429).
 
-import { assignRanges } from '../../../src/client/range-assignor.ts'
+import { assignRanges } from '../../../src/client/consumer/range-assignor.ts'
 import { decodeVersioned, encodeVersioned, type ResponseOf } from '../../../src/protocol/message.ts'
 import { heartbeat } from '../../../src/protocol/messages/heartbeat.ts'
 import { joinGroup } from '../../../src/protocol/messages/join-group.ts'

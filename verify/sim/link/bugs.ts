@@ -5,7 +5,7 @@ import { WriteQueue } from '../../../src/link/copy/write-queue.ts'
 import { Drain } from '../../../src/link/switchover/drain.ts'
 import { SourceWatch } from '../../../src/link/switchover/source-watch.ts'
 import { LinkedLog } from '../../../src/partition/linked-log.ts'
-import { ProducerState } from '../../../src/partition/producer-state.ts'
+import { ProducerState } from '../../../src/partition/producers/producer-state.ts'
 import type { Bug } from '../bugs.ts'
 import { replace, replaceGetter } from '../replace.ts'
 

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { PartitionLink } from '../../../src/base/topic-link.ts'
-import { listTopics } from '../../../src/client/admin-topics.ts'
+import { listTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import type { TopicPartition } from '../../../src/client/partition-offsets.ts'
 import {

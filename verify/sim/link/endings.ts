@@ -1,7 +1,7 @@
 // How a seed ends: with a promotion, a failover, or a source whose log no longer continues the copy.
 
 import { LinkPhase } from '../../../src/base/topic-link.ts'
-import { createTopic, deleteTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic, deleteTopic } from '../../../src/client/admin/topics.ts'
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import { describeLinks } from '../../../src/link/link-state.ts'
 import { type PromoteOptions, type Promotion, PromotionRefused } from '../../../src/link/link-types.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../../../src/base/format-level.ts'
-import { addAccessRules, removeAccessRules } from '../../../src/client/admin-access.ts'
+import { addAccessRules, removeAccessRules } from '../../../src/client/admin/acls.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { LinkCheck } from '../../../src/link/inspect/check.ts'
 import { mapConcurrently } from '../../../src/link/inspect/batch-reader.ts'
@@ -17,7 +17,7 @@ import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { commitLinkedOffsets } from '../../../src/protocol/messages/link.ts'
-import { type AccessRule, PatternType, Permission } from '../../../src/security/access-rule.ts'
+import { type AccessRule, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource } from '../../../src/security/rights.ts'
 import {
   commitAt,

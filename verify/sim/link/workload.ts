@@ -1,8 +1,8 @@
 // The source's clients: plain and transactional producers, a group that commits and rewinds, and an operator who trims and adds.
 
-import { createTopic, deleteRecordsBefore, growTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic, deleteRecordsBefore, growTopic } from '../../../src/client/admin/topics.ts'
 import { findOffsets, type TopicPartition } from '../../../src/client/partition-offsets.ts'
-import { ProduceError } from '../../../src/client/produce-batch.ts'
+import { ProduceError } from '../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
 import type { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { commitAt, writeBatch } from '../../../src/server/testing/linked.ts'

@@ -2,7 +2,7 @@
 
 import type { LogId } from '../../../src/base/brand.ts'
 import { groupOf } from '../../../src/controller/reassignment/groups.ts'
-import { RaftLogHost } from '../../../src/replicated/raft-log-host.ts'
+import { RaftLogHost } from '../../../src/replicated-log/raft-log-host.ts'
 import { at } from '../invariants.ts'
 import { replace } from '../replace.ts'
 import type { WorkloadWorld } from '../workload/world.ts'

@@ -1,7 +1,7 @@
 // Compaction must keep the tombstones and markers that a reachable learner has yet to copy, or each pass restarts its copy (law R10).
 
-import { RaftLogHost } from '../../../src/replicated/raft-log-host.ts'
-import type { RaftGroup } from '../../../src/replication/group.ts'
+import { RaftLogHost } from '../../../src/replicated-log/raft-log-host.ts'
+import type { RaftGroup } from '../../../src/replication/group/group.ts'
 import { replace } from '../replace.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 

@@ -1,6 +1,6 @@
 // The membership simulation: nodes join and leave and partitions move, under the clients, faults and checks of the transaction simulation.
 
-import { RaftGroup } from '../../../src/replication/group.ts'
+import { RaftGroup } from '../../../src/replication/group/group.ts'
 import { replace } from '../replace.ts'
 import type { SeedOptions, SeedResult } from '../summary.ts'
 import { forbidOrphans } from '../transactions/marker-faults.ts'

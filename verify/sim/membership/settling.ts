@@ -2,7 +2,7 @@
 
 import { asLogId, asNodeId, type LogId } from '../../../src/base/brand.ts'
 import { comparePositions } from '../../../src/base/position.ts'
-import { METADATA_LOG_ID, type MetadataImage } from '../../../src/controller/metadata-image.ts'
+import { METADATA_LOG_ID, type MetadataImage } from '../../../src/controller/metadata/metadata-image.ts'
 import { membershipOf, nodeIdsOf } from '../../../src/controller/reassignment/membership.ts'
 import type { ObservedGroup } from '../../../src/replication/observer.ts'
 import { at } from '../invariants.ts'

@@ -1,7 +1,7 @@
 // What an operator does to the topics of a cluster: create, trim, change retention and tiering, and try things out on a clone.
 
-import { alterConfig } from '../../../src/client/admin-configs.ts'
-import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../src/client/admin-topics.ts'
+import { alterConfig } from '../../../src/client/admin/configs.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { KafkaError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'

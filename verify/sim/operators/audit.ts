@@ -2,7 +2,7 @@
 
 import { KafkaError, throwIfError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
-import { FetchSession, placeKey } from '../../../src/client/fetch-session.ts'
+import { FetchSession, placeKey } from '../../../src/client/consumer/fetch-session.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { batchesIn, nextOffsetAt } from '../../../src/records/batch-header.ts'

@@ -1,7 +1,7 @@
 // An idempotent producer that lives through the whole seed and keeps its producer id, whatever happens to the cluster at its addresses.
 
-import { ProduceError } from '../../../src/client/produce-batch.ts'
-import { Producer } from '../../../src/client/producer.ts'
+import { ProduceError } from '../../../src/client/producer/produce-batch.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Site, SiteTopic } from './site.ts'
 import type { OperatorWorld } from './world.ts'

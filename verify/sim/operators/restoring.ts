@@ -1,7 +1,7 @@
 // The operator runs `chronik restore`, and starts it again after each kill or failure until it is complete.
 
 import { OpenBackup } from '../../../src/backup/open-backup.ts'
-import { describeConfig } from '../../../src/client/admin-configs.ts'
+import { describeConfig } from '../../../src/client/admin/configs.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { RESTORING } from '../../../src/restore/chosen-topics.ts'

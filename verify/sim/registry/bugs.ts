@@ -2,10 +2,10 @@
 
 import { SchemaIdChecks } from '../../../src/broker/produce/schema-ids.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
-import { RegistryShard } from '../../../src/registry/shard.ts'
-import { currentIdFloors } from '../../../src/registry/state/ids.ts'
-import { RegistryTable } from '../../../src/registry/state/table.ts'
-import { CoordinatorShard } from '../../../src/replicated/coordinator-shard.ts'
+import { RegistryShard } from '../../../src/schema-registry/registry-partition.ts'
+import { currentIdFloors } from '../../../src/schema-registry/state/ids.ts'
+import { RegistryTable } from '../../../src/schema-registry/state/table.ts'
+import { CoordinatorShard } from '../../../src/replicated-log/coordinator-partition.ts'
 import type { Bug } from '../bugs.ts'
 import { replace } from '../replace.ts'
 

@@ -1,7 +1,7 @@
 // A subject that one client changes, each time through any node, so that a model predicts every response. After an unknown outcome the
 // client leaves the subject, which must then stay in the state before or after that change.
 
-import { RegistryErrorCode } from '../../../src/registry/errors.ts'
+import { RegistryErrorCode } from '../../../src/schema-registry/errors.ts'
 import type { ProblemName } from '../problems.ts'
 import type { Client } from '../workload/client.ts'
 import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'

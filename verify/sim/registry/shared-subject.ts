@@ -1,6 +1,6 @@
 // A subject in which several clients register at once, under BACKWARD compatibility. Nothing is deleted from it.
 
-import { RegistryErrorCode } from '../../../src/registry/errors.ts'
+import { RegistryErrorCode } from '../../../src/schema-registry/errors.ts'
 import type { Client } from '../workload/client.ts'
 import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
 

@@ -1,6 +1,6 @@
 // A writer that uses Chronik's own transactional producer, so that what it tells `chronik produce --transaction` is checked too.
 
-import { ProduceError } from '../../../src/client/produce-batch.ts'
+import { ProduceError } from '../../../src/client/producer/produce-batch.ts'
 import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
 import { TransactionalProducer } from '../../../src/client/transactions/transactional-producer.ts'
 import { type Client, nameOf } from '../workload/client.ts'

@@ -3,7 +3,7 @@
 import { PartitionTransactions } from '../../../src/partition/transactions/participant.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { producerIdAt } from '../../../src/records/batch-header.ts'
-import type { TransactionMarker } from '../../../src/replicated/transaction-ports.ts'
+import type { TransactionMarker } from '../../../src/replicated-log/transaction-ports.ts'
 import { replace } from '../replace.ts'
 import type { WorkloadWorld } from '../workload/world.ts'
 

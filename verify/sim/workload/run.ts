@@ -1,10 +1,10 @@
 // Runs one seed of a workload: topics, clients under faults, perhaps an upgrade, the healing, and the workload's own last checks.
 
-import { createTopic, type NewTopic } from '../../../src/client/admin-topics.ts'
+import { createTopic, type NewTopic } from '../../../src/client/admin/topics.ts'
 import { KafkaError } from '../../../src/client/client-error.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { OutgoingInstalls } from '../../../src/replication/outgoing-installs.ts'
+import { OutgoingInstalls } from '../../../src/replication/catch-up/outgoing-installs.ts'
 import { loadProducts } from '../builds.ts'
 import { type Problem, textOf } from '../problems.ts'
 import { replace } from '../replace.ts'

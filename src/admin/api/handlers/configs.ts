@@ -1,6 +1,6 @@
 // Configs as DescribeConfigs tells them, and changes to them.
 
-import { alterConfig, type ConfigResource } from '../../../client/admin-configs.ts'
+import { alterConfig, type ConfigResource } from '../../../client/admin/configs.ts'
 import { throwIfError } from '../../../client/client-error.ts'
 import type { BrokerConnection } from '../../../client/connection.ts'
 import { allBrokerConfigs } from '../../../base/config/broker-configs.ts'

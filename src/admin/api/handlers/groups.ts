@@ -1,10 +1,10 @@
 // Groups of every type as their coordinators describe them, and resetting their offsets.
 
-import { deleteGroup, describeGroup } from '../../../client/admin-groups.ts'
-import type { DescribedGroup } from '../../../client/group-descriptions.ts'
+import { deleteGroup, describeGroup } from '../../../client/admin/groups.ts'
+import type { DescribedGroup } from '../../../client/admin/group-descriptions.ts'
 import { KafkaError } from '../../../client/client-error.ts'
 import { Coordinator } from '../../../client/coordinator.ts'
-import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/group-offsets.ts'
+import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/consumer/group-offsets.ts'
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
 import { findShareOffsets, resetShareOffsets } from '../../../client/share/admin-share-offsets.ts'
 import { Turns } from '../../../env/turns.ts'

@@ -1,9 +1,9 @@
 // Users, ACLs and quotas go through the Kafka protocol's own APIs, so that their validation and limits hold here too.
 
 import { assert } from '../../../base/assert.ts'
-import { addAccessRules, findAccessRules, removeAccessRules } from '../../../client/admin-access.ts'
-import { alterQuotas, listQuotas } from '../../../client/admin-quotas.ts'
-import { listUsers, removeUser, setPassword } from '../../../client/admin-users.ts'
+import { addAccessRules, findAccessRules, removeAccessRules } from '../../../client/admin/acls.ts'
+import { alterQuotas, listQuotas } from '../../../client/admin/quotas.ts'
+import { listUsers, removeUser, setPassword } from '../../../client/admin/users.ts'
 import {
   type AccessRule,
   operationName,
@@ -12,8 +12,8 @@ import {
   resourceName,
   RULE_OPERATIONS,
   WILDCARD,
-} from '../../../security/access-rule.ts'
-import { EVERY_RULE } from '../../../security/access-rules.ts'
+} from '../../../security/acl-binding.ts'
+import { EVERY_RULE } from '../../../security/acl-index.ts'
 import type { QuotaEntity } from '../../../security/client-quota.ts'
 import { AclResource } from '../../../security/rights.ts'
 import { ruleHost } from '../../../security/rule-host.ts'

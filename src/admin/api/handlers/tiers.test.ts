@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
-import { VirtualTime } from '../../../replicated/testing/virtual-time.ts'
+import { VirtualTime } from '../../../replicated-log/testing/virtual-time.ts'
 import type { Here } from '../here.ts'
 import type { Visit } from '../operation.ts'
 import { tierHandlers } from './tiers.ts'

@@ -1,6 +1,6 @@
 // Topics: what the node knows of them, what the leaders of their partitions tell, and changes through the Kafka protocol.
 
-import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../../client/admin-topics.ts'
+import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../../client/admin/topics.ts'
 import { keyOf } from '../../../client/partition-offsets.ts'
 import { internalTopicSpec } from '../../../controller/internal-topics.ts'
 import { Turns } from '../../../env/turns.ts'

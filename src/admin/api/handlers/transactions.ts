@@ -1,6 +1,6 @@
 // Transactions as their coordinators describe them, and aborting one through its coordinator.
 
-import { byPlace } from '../../../client/admin-groups.ts'
+import { byPlace } from '../../../client/admin/groups.ts'
 import { KafkaError } from '../../../client/client-error.ts'
 import { keyOf } from '../../../client/partition-offsets.ts'
 import {

@@ -1,6 +1,6 @@
 // ListPartitionReassignments: the partitions that are moving, with the replicas that they still have to add and remove.
 
-import type { MetadataImage, PartitionImage } from '../../../controller/metadata-image.ts'
+import type { MetadataImage, PartitionImage } from '../../../controller/metadata/metadata-image.ts'
 import { addingReplicas, movingPartitions, removingReplicas } from '../../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'

@@ -1,6 +1,6 @@
 // AddRaftVoter and RemoveRaftVoter: the controller chooses the metadata voters itself, so these explain what to do instead.
 
-import { METADATA_LOG_ID } from '../../../controller/metadata-image.ts'
+import { METADATA_LOG_ID } from '../../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { removeRaftVoter } from '../../../protocol/messages/raft-voters.ts'

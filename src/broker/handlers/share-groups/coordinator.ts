@@ -1,7 +1,7 @@
 // How the handlers of share groups reach a group's coordinator.
 
 import { Level, LEVEL_FEATURE } from '../../../base/format-level.ts'
-import { levelOf } from '../../../controller/metadata-image.ts'
+import { levelOf } from '../../../controller/metadata/metadata-image.ts'
 import { GroupError } from '../../../groups/group-batch.ts'
 import type { GroupHost } from '../../../groups/group-host.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'

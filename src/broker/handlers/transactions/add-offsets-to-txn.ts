@@ -1,6 +1,6 @@
 // AddOffsetsToTxn: adds the partition of `__consumer_offsets` that holds a group to a transaction.
 
-import { OFFSETS_TOPIC } from '../../../controller/metadata-image.ts'
+import { OFFSETS_TOPIC } from '../../../controller/metadata/metadata-image.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { addOffsetsToTxn } from '../../../protocol/messages/add-offsets-to-txn.ts'

@@ -1,7 +1,7 @@
 // Test support: a node's options from settings such as `listeners=127.0.0.1:9092`.
 
-import { gather } from '../../options-gather.ts'
-import { type NodeOptions, startOptions } from '../../options-start.ts'
+import { gather } from '../../options/gather.ts'
+import { type NodeOptions, startOptions } from '../../options/start.ts'
 
 export function optionsOf(...sets: readonly string[]): NodeOptions {
   const { cluster, ...options } = startOptions(gather({ flags: {}, sets, environment: {}, file: undefined }))

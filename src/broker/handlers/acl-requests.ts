@@ -1,0 +1,23 @@
+// What the APIs of access rules share.
+
+import type { RequestOf } from '../../protocol/message.ts'
+import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
+import type { AccessRuleFilter } from '../../security/acl-binding.ts'
+import { ruleHost } from '../../security/rule-host.ts'
+import type { Services } from '../services.ts'
+
+export const NO_ACCESS_CONTROL =
+  'This node has no authorizer, so every client may do everything. Set authorizer.class.name to enforce ACLs.'
+
+export const hasAccessControl = ({ config }: Pick<Services, 'config'>): boolean =>
+  config['authorizer.class.name'] !== ''
+
+export const ruleFilter = (asked: RequestOf<typeof describeAcls>): AccessRuleFilter => ({
+  resourceType: asked.resourceTypeFilter,
+  resourceName: asked.resourceNameFilter,
+  patternType: asked.patternTypeFilter,
+  principal: asked.principalFilter,
+  host: asked.hostFilter === null ? null : ruleHost(asked.hostFilter),
+  operation: asked.operation,
+  permission: asked.permissionType,
+})

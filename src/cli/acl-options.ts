@@ -1,0 +1,77 @@
+// What commands are told of access rules: which resource, and what is allowed or denied.
+
+import { type AccessRule, PatternType, Permission, RULE_OPERATIONS, WILDCARD } from '../security/acl-binding.ts'
+import { AclResource, CLUSTER_NAME } from '../security/rights.ts'
+import { whyUnmatchable } from '../security/unmatchable-acl.ts'
+import { usage } from '../base/failure.ts'
+
+export interface ResourceOptions {
+  readonly topic?: string
+  readonly group?: string
+  readonly transactionalId?: string
+  readonly cluster?: boolean
+  readonly prefix?: boolean
+}
+
+export interface PermissionOptions {
+  readonly allow?: string
+  readonly deny?: string
+}
+
+export const principalOf = (user: string): string => `User:${user}`
+
+type Pattern = Pick<AccessRule, 'resourceType' | 'resourceName' | 'patternType'>
+
+/** Undefined: none is given. */
+export function patternOf(given: ResourceOptions): Pattern | undefined {
+  const [one, another] = patternsOf(given)
+  if (another !== undefined) throw usage('an ACL applies to one resource; give only one')
+  return one
+}
+
+/** Of each resource that is given. */
+export function patternsOf(given: ResourceOptions): readonly Pattern[] {
+  const named = [
+    { resourceType: AclResource.topic, name: given.topic },
+    { resourceType: AclResource.group, name: given.group },
+    { resourceType: AclResource.transactionalId, name: given.transactionalId },
+    { resourceType: AclResource.cluster, name: given.cluster === true ? CLUSTER_NAME : undefined },
+  ].flatMap(({ resourceType, name }) => (name === undefined ? [] : [{ resourceType, name }]))
+  if (given.prefix === true && (named.length === 0 || given.cluster === true)) {
+    throw usage('--prefix needs --topic, --group or --transactional-id, and cannot be used with --cluster')
+  }
+  const patternType = given.prefix === true ? PatternType.prefixed : PatternType.literal
+  return named.map(({ resourceType, name }) => ({ resourceType, resourceName: name, patternType }))
+}
+
+export function permissionsOf({ allow, deny }: PermissionOptions): Pick<AccessRule, 'operation' | 'permission'>[] {
+  const all = (text: string | undefined, permission: number, place: string) =>
+    (text?.split(',') ?? []).map((word) => ({ permission, operation: operationOf(word.trim(), place) }))
+  return [...all(allow, Permission.allow, '--allow'), ...all(deny, Permission.deny, '--deny')]
+}
+
+/** Throws for an ACL that can match nothing, and warns of names that are valid but probably mistakes. */
+export function checkNewAcls(acls: readonly AccessRule[], say: (text: string) => void): void {
+  const warnings = new Set<string>()
+  for (const acl of acls) {
+    const unmatchable = whyUnmatchable(acl)
+    if (unmatchable !== undefined) throw usage(unmatchable)
+    const { principal, resourceName: name, patternType } = acl
+    if (principal.startsWith(principalOf('User:'))) {
+      warnings.add(`the principal is ${principal}; give a user name without User:`)
+    }
+    if (name.includes(WILDCARD) && (name !== WILDCARD || patternType === PatternType.prefixed)) {
+      warnings.add(`* in ${name} is not a wildcard; use --prefix with a name without *`)
+    }
+  }
+  for (const warning of warnings) say(`warning: ${warning}`)
+}
+
+/** As people write it: `describeConfigs`, `describe-configs`, `DESCRIBE_CONFIGS`. */
+function operationOf(word: string, place: string): number {
+  const plain = (name: string): string => name.replaceAll(/[-_]/g, '').toLowerCase()
+  const found = Object.entries(RULE_OPERATIONS).find(([name]) => plain(name) === plain(word))
+  if (found !== undefined) return found[1]
+  const known = Object.keys(RULE_OPERATIONS).join(', ')
+  throw usage(`${place}: unknown operation "${word}"; valid operations are ${known}`)
+}

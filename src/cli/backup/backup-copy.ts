@@ -1,0 +1,103 @@
+// Which copy of a backup `restore` and `backup verify` read, and what they suggest when it is damaged.
+
+import type { Command } from 'commander'
+import { idOfBase, listBases } from '../../backup/bases.ts'
+import { MissingChunk } from '../../backup/chain.ts'
+import { folderOf } from '../../backup/names.ts'
+import { isBackupDamage } from '../../backup/object-end.ts'
+import { OpenBackup } from '../../backup/open-backup.ts'
+import { Failure } from '../../base/failure.ts'
+import { formatLocalTime } from '../../env/node/dates.ts'
+import type { CheckedStore } from '../../objects/checked-store.ts'
+import type { ObjectStore } from '../../objects/object-store.ts'
+import type { BackupNamed, BackupWorld } from './backup-options.ts'
+import { timeMs } from '../connect/cluster-access.ts'
+import { suggestedBackupList } from '../terminal/suggestion.ts'
+
+export interface GivenCopy extends BackupNamed {
+  readonly at?: string
+  readonly copy?: string
+}
+
+/** The copy is damaged; the message says how. */
+export class DamagedCopy extends Error {
+  override readonly name = 'DamagedCopy'
+}
+
+export function withCopy(command: Command): Command {
+  return command
+    .option('--at <time>', 'use the backup as it was at this time (default: its latest state)')
+    .option('--copy <id>', 'use this copy from "chronik backup list" (default: the newest complete one)')
+}
+
+export const secondsText = (ms: number): string => formatLocalTime(Math.floor(ms / 1000) * 1000)
+
+/** Opens the copy for the action. Damage becomes a Failure that names an older copy. */
+export async function withOpenCopy(
+  world: BackupWorld,
+  { store, given }: { readonly store: CheckedStore; readonly given: GivenCopy },
+  action: (backup: OpenBackup) => Promise<void>,
+): Promise<void> {
+  const { name, copy } = given
+  const atMs = given.at === undefined ? undefined : timeMs(given.at, '--at', world)
+  for (const warning of await store.checkReading(folderOf(name))) world.say(`warning: ${warning}`)
+  let backup: OpenBackup | undefined
+  try {
+    backup = await OpenBackup.open(store, { backup: name, atMs, copy })
+    if (backup === undefined) {
+      const which = copy === undefined ? '' : ` with the copy ${copy}`
+      const then = atMs === undefined ? '' : ` as of ${formatLocalTime(atMs)}`
+      throw new Failure(`there is no complete backup ${name}${which}${then} (see ${suggestedBackupList(given)})`)
+    }
+    await action(backup)
+  } catch (error) {
+    if (!isBackupDamage(error) && !(error instanceof DamagedCopy)) throw error
+    const older = await olderCopy(store, { name, atMs, before: backup?.copy ?? copy })
+    const advice = [
+      older === undefined
+        ? 'There is no older complete copy.'
+        : `An older copy has everything up to ${secondsText(older.upToMs)}: run the command again with --copy ${older.copy}`,
+    ]
+    if (error instanceof MissingChunk) advice.push(...(await adviceBefore(error, store, given)))
+    else if (older === undefined) {
+      advice.push('Restoring single topics (--topic) or an earlier time (--at) may avoid the damage.')
+    }
+    throw new Failure([error.message, ...advice].join('\n'), { cause: error })
+  }
+}
+
+/** The `--at` that opens the backup as it was before the chunk, if there is one. */
+async function adviceBefore(
+  { writtenMs }: MissingChunk,
+  store: ObjectStore,
+  { name, copy }: GivenCopy,
+): Promise<readonly string[]> {
+  if (writtenMs === undefined) return []
+  const atMs = writtenMs - 1
+  try {
+    const before = await OpenBackup.open(store, { backup: name, atMs, copy })
+    if (before === undefined) return []
+    return [`With --at "${formatLocalTime(atMs)}", the backup has everything up to ${secondsText(before.upToMs)}.`]
+  } catch (error) {
+    if (!isBackupDamage(error)) throw error
+    return []
+  }
+}
+
+/** The newest complete one whose index can be read. */
+async function olderCopy(
+  store: ObjectStore,
+  which: { readonly name: string; readonly atMs: number | undefined; readonly before: string | undefined },
+): Promise<OpenBackup | undefined> {
+  const { name: backup, atMs, before } = which
+  for (const copy of (await listBases(store, backup)).map(idOfBase).toReversed()) {
+    if (before !== undefined && copy >= before) continue
+    try {
+      const opened = await OpenBackup.open(store, { backup, atMs, copy })
+      if (opened !== undefined) return opened
+    } catch (error) {
+      if (!isBackupDamage(error)) throw error
+    }
+  }
+  return undefined
+}

@@ -1,0 +1,82 @@
+// The store that holds backups: the one of the nodes, by the same settings, or another one.
+
+import type { Command } from 'commander'
+import { objectStoreConfigs, objectStoreProblem, parseObjectStore } from '../../base/config/object-store-configs.ts'
+import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
+import { Failure, usage } from '../../base/failure.ts'
+import type { Env } from '../../env/env.ts'
+import type { CheckedStore } from '../../objects/checked-store.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import { openObjectStore } from '../../objects/open-object-store.ts'
+import { collect } from '../connect/cluster-access.ts'
+import { CONFIG_ENVIRONMENT } from '../options/options.ts'
+import { readConfigFile } from '../options/file.ts'
+import { gather } from '../options/gather.ts'
+import { absolutePath } from '../paths.ts'
+
+const STORE = 'chronik.object.store'
+
+export interface GivenStore {
+  readonly store?: string
+  readonly config?: string
+  readonly set?: readonly string[]
+}
+
+export interface StoreWorld {
+  readonly environment: Readonly<Record<string, string | undefined>>
+  readonly workingDirectory: string
+  readonly storeEnv: Env
+}
+
+export function withStore(command: Command): Command {
+  return command
+    .option('--store <address>', `s3://bucket/prefix, or a directory (default: ${STORE} from --config)`)
+    .option(
+      '--config <file>',
+      `a node's config file, from which only the object store configs are read ($${CONFIG_ENVIRONMENT})`,
+    )
+    .option('--set <name=value>', 'an object store config, such as chronik.s3.region; repeatable', collect)
+}
+
+/** Gives the action the store, and closes it. What goes wrong with it becomes a Failure. */
+export async function withOpenStore<T>(
+  world: StoreWorld,
+  given: GivenStore,
+  action: (store: CheckedStore) => Promise<T>,
+  probePrefix?: string,
+): Promise<T> {
+  try {
+    const store = await openObjectStore(await configsOf(world, given), world.storeEnv, probePrefix)
+    if (store === undefined) {
+      throw usage('specify the location of the backup with --store s3://bucket/prefix or --store /directory')
+    }
+    return await action(store)
+  } catch (error) {
+    if (error instanceof ObjectStoreError) throw new Failure(error.message, { cause: error })
+    throw error
+  }
+}
+
+async function configsOf(world: StoreWorld, given: GivenStore) {
+  const { storeEnv } = world
+  const address = given.store === undefined ? undefined : addressOf(given.store, world)
+  // What a node has for its bucket says nothing of another store that is a directory.
+  const isDirectory = address !== undefined && parseObjectStore(address)?.kind === 'directory'
+  const environment = isDirectory ? {} : world.environment
+  const path = isDirectory ? undefined : (given.config ?? environment[CONFIG_ENVIRONMENT])
+  const file = path === undefined ? undefined : await readConfigFile(absolutePath(path, world), storeEnv.disk)
+  const own = address === undefined ? [] : [`${STORE}=${address}`]
+  const gathered = gather({ flags: {}, sets: [...(given.set ?? []), ...own], environment, file })
+  const texts = new Map(
+    Object.keys(objectStoreConfigs).flatMap((name) => {
+      const text = gathered.get(name)?.text
+      return text === undefined ? [] : [[name, text] as const]
+    }),
+  )
+  const problem = objectStoreProblem(texts)
+  if (problem !== undefined) throw usage(problem)
+  return resolveBrokerConfigs({ staticBroker: texts })
+}
+
+const addressOf = (store: string, world: StoreWorld): string =>
+  store.includes('://') ? store : `file://${absolutePath(store, world)}`

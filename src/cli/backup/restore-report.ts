@@ -1,0 +1,133 @@
+// What `chronik restore` prints: its plan, its warnings and its summary.
+
+import { formatLocalTime } from '../../env/node/dates.ts'
+import type { ChosenTopic } from '../../restore/chosen-topics.ts'
+import type { AbortedAtRestore } from '../../restore/finish-topic.ts'
+import type { PlanWarning } from '../../restore/plan-warnings.ts'
+import { remedyFor, type RestorePlan } from '../../restore/restore-plan.ts'
+import type { RestoredCluster } from '../../restore/restore-run.ts'
+import { bytesText, plural } from '../terminal/amounts.ts'
+
+/** In one warning about many topics. */
+const NAMES_SHOWN = 10
+const ABORTED_SHOWN = 1000
+
+export function planText(plan: RestorePlan, leftOut: readonly string[]): string {
+  const { missing, begun, complete, bytes } = plan
+  const topics = [...begun, ...missing]
+  const size = topics.reduce((sum, { formerId }) => sum + (bytes.byTopic.get(formerId) ?? 0), 0)
+  return textOf([
+    ...missing.flatMap((topic) => topicLines(topic, plan)),
+    ...begun.map(({ name }) => `${name}: resumes an earlier restore`),
+    ...complete.map(({ name }) => `${name}: restored by an earlier run`),
+    `${bytesText(size)} in ${plural(topics.length, 'topic')}`,
+    ...(plan.hasTransactions
+      ? ['transactions that are open at the end of the backup will be aborted, and listed']
+      : []),
+    ...[...plan.leftOut, ...leftOut].map((what) => `left out: ${what}`),
+    ...warningLines(plan),
+  ])
+}
+
+function topicLines(topic: ChosenTopic, { effective }: RestorePlan): string[] {
+  const { name, formerName, partitions, replicationFactor } = topic
+  const retention = (['cleanup.policy', 'retention.ms', 'retention.bytes'] as const).map(
+    (config) => `${config}=${effective.valueOf(topic, config)}`,
+  )
+  const pinned = Object.entries(effective.pinned(topic)).map(([key, value]) => `${key}=${value}`)
+  const from = name === formerName ? '' : ` (from ${formerName})`
+  return [
+    `${name}${from}: ${plural(partitions, 'partition')}, ${plural(replicationFactor, 'replica')}, ${retention.join(', ')}`,
+    ...(pinned.length === 0
+      ? []
+      : [`  set on the topic, because this cluster's defaults differ: ${pinned.join(', ')}`]),
+  ]
+}
+
+export function summaryText(restored: RestoredCluster, plan: RestorePlan, leftOut: readonly string[]): string {
+  const { topics, partitions, bytes, groups, settings } = restored
+  const pinned = plan.missing.filter((one) => Object.keys(plan.effective.pinned(one)).length > 0)
+  const changed = Map.groupBy(
+    plan.missing.filter((one) => one.replicationFactor !== one.formerReplicationFactor),
+    (one) => `${one.replicationFactor} instead of ${one.formerReplicationFactor}`,
+  )
+  return textOf([
+    `topics     ${topics}, with ${plural(partitions, 'partition')}`,
+    `records    ${bytesText(bytes)}`,
+    `groups     ${groups}`,
+    ...(settings === undefined
+      ? []
+      : [
+          `users      ${settings.users}`,
+          `ACLs       ${settings.accessRules}`,
+          `quotas     ${settings.quotas}`,
+          `configs    ${settings.configs} cluster-wide${restored.groupConfigs === 0 ? '' : `, ${restored.groupConfigs} of groups`}`,
+        ]),
+    ...Array.from(changed, ([how, some]) => `replicas   ${how} for ${namesOf(some.map(nameOf))}`),
+    ...(pinned.length === 0
+      ? []
+      : [
+          `retention and limits are set as topic configs, because this cluster's defaults differ, for ${namesOf(pinned.map(nameOf))}`,
+        ]),
+    ...[...restored.leftOut, ...leftOut].map((what) => `left out: ${what}`),
+    ...warningLines({ warnings: plan.warnings, skipped: restored.skipped }),
+    ...abortedLines(restored.aborted),
+  ])
+}
+
+export function abortedLines(aborted: readonly AbortedAtRestore[]): string[] {
+  if (aborted.length === 0) return []
+  const more = aborted.length - ABORTED_SHOWN
+  return [
+    'warning: these transactions were open at the end of the backup and are aborted; other partitions may have them as committed:',
+    ...aborted
+      .slice(0, ABORTED_SHOWN)
+      .map(
+        ({ topic, partition, producerId, firstOffset }) =>
+          `  ${topic}-${partition}: producer ${producerId}, from offset ${firstOffset}`,
+      ),
+    ...(more > 0 ? [`  and ${more} more, which the nodes log`] : []),
+  ]
+}
+
+function warningLines({ warnings, skipped }: Pick<RestorePlan, 'warnings' | 'skipped'>): string[] {
+  const named = (kind: PlanWarning['kind']): string[] =>
+    warnings.filter((one) => one.kind === kind).map(({ topic }) => topic)
+  const [unknown, single] = [named('unknown-retention'), named('one-replica')]
+  const lines = [
+    ...skipped.map((topic) => `topic ${topic.name} is NOT restored, because it already exists: ${remedyFor(topic)}`),
+    ...warnings.flatMap(linesOf),
+    ...(unknown.length === 0
+      ? []
+      : [
+          `the backup does not record the old cluster's default retention, so nothing expires in ${namesOf(unknown)}: ` +
+            'set their retention with --topic-config, or afterwards with "chronik topic alter"',
+        ]),
+    ...(single.length === 0
+      ? []
+      : [`${namesOf(single)}: the replication factor is 1; raise it with "chronik topic alter --replication-factor"`]),
+  ]
+  return lines.map((line) => `warning: ${line}`)
+}
+
+function linesOf(warning: PlanWarning): string[] {
+  if (warning.kind === 'expired') {
+    return [
+      `at least ${bytesText(warning.bytes)} of ${warning.topic} are past its retention.ms and will be deleted after the restore ` +
+        '(--topic-config retention.ms=-1 keeps them)',
+    ]
+  }
+  if (warning.kind !== 'lost-records') return []
+  return [
+    `the old cluster lost backed-up records of ${warning.topic}: --at "${formatLocalTime(warning.atMs)}" still has them`,
+  ]
+}
+
+const nameOf = ({ name }: ChosenTopic): string => name
+
+function namesOf(names: readonly string[]): string {
+  const more = names.length - NAMES_SHOWN
+  return `${names.slice(0, NAMES_SHOWN).join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+}
+
+const textOf = (lines: readonly string[]): string => `${lines.join('\n')}\n`

@@ -1,0 +1,410 @@
+// The commands' talk with a cluster over HTTP: any node answers, so where one does not, the next is asked. A request that
+// is safe to repeat is repeated while the cluster elects a leader or a node is away.
+
+import type { Command } from 'commander'
+import type { AnswerOf } from '../../admin/api/operation.ts'
+import type { clusterOperations } from '../../admin/api/operations/cluster.ts'
+import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
+import type { ApiErrorCode } from '../../admin/errors.ts'
+import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
+import type { AcceptedLosses, Losses, LossRequest } from '../../admin/loss-admin.ts'
+import { hostPort, isLoopback } from '../../base/hosts.ts'
+import { NetError } from '../../env/network.ts'
+import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
+import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
+import {
+  DEFAULT_HTTP,
+  encryptionHint,
+  type Entry,
+  httpTarget,
+  LOGIN_HINT,
+  TIMEOUT_DEFAULT_S,
+} from './admin-credentials.ts'
+import { type Address, parseAddress } from '../../base/given-values.ts'
+import type { DataWorld } from '../data-world.ts'
+import { Failure } from '../../base/failure.ts'
+import type { SecretReader } from '../options/secret.ts'
+
+/** Status is answered from memory. */
+const HASTY_MS = 2000
+
+/** Requests are repeated for so many times `--timeout`: longer than an election, or the restart of a node. */
+const TIMEOUTS_TO_RETRY = 3
+const RETRY_MS = 250
+/** While no node has answered, a broken connection more likely means a wrong address or protocol. */
+const UNANSWERED_ATTEMPTS_MAX = 3
+
+/** No address gave an answer; another time one may. */
+export class NobodyAnswers extends Failure {}
+
+/** A node was reached, but a transient condition kept it from responding. */
+class PassingFailure extends NobodyAnswers {
+  readonly mayBeDone: boolean
+
+  constructor(message: string, mayBeDone: boolean) {
+    super(message)
+    this.mayBeDone = mayBeDone
+  }
+}
+
+export interface AskOptions {
+  /** For a caller that repeats the request itself. */
+  readonly once?: boolean
+}
+
+export type CallHttp = (address: Address, call: HttpCall) => Promise<HttpAnswer>
+
+export interface AdminWorld
+  extends
+    Pick<DataWorld, 'environment' | 'env' | 'output' | 'readFile' | 'say'>,
+    Partial<Pick<DataWorld, 'ask' | 'progress'>> {
+  readonly workingDirectory: string
+  readonly readSecret: SecretReader
+  readonly callHttp: CallHttp
+}
+
+export interface AdminAccess {
+  readonly http?: string
+  readonly tokenFile?: string
+  /** Path of a file. */
+  readonly commandConfig?: string
+  /** Seconds, as text. */
+  readonly timeout?: string
+}
+
+/** For commands that speak Kafka's protocol as well. */
+export function withHttp(command: Command): Command {
+  return command
+    .option(
+      '--http <host:port>',
+      `HTTP addresses of the nodes, comma-separated (default: $${HTTP_ENVIRONMENT} or ${DEFAULT_HTTP})`,
+    )
+    .option('--token-file <path>', `file with the bearer token of the HTTP API (default: $${TOKEN_ENVIRONMENT})`)
+}
+
+export function withAdminAccess(command: Command): Command {
+  return withHttp(command)
+    .option(
+      '--command-config <file>',
+      `client properties with the CAs to trust and the user to authenticate as (default: $${COMMAND_CONFIG_ENVIRONMENT})`,
+    )
+    .option('--profile <name>', 'use this named cluster (see chronik profile)')
+    .option('--timeout <seconds>', `time to wait for a response (default: ${TIMEOUT_DEFAULT_S})`)
+}
+
+interface ErrorBody {
+  readonly code: ApiErrorCode
+  readonly message: string
+  /** The node to ask instead. */
+  readonly node?: number
+}
+
+export type CopiedMetadata = AnswerOf<(typeof clusterOperations)['metadataCopy']>
+
+/** What one address said, or why it said nothing. */
+type Outcome =
+  | { readonly kind: 'answer'; readonly value: unknown }
+  | { readonly kind: 'error'; readonly error: ErrorBody }
+  | { readonly kind: 'silent'; readonly error: NetError }
+
+type Query = Readonly<Record<string, string | number | undefined>>
+
+type ChangeVerb =
+  | 'transfer-leader'
+  | 'drain'
+  | 'upgrade'
+  | 'check-tiers'
+  | 'claim-tiers'
+  | 'reassign'
+  | 'cancel-reassignments'
+  | 'balance'
+  | 'remove'
+
+export class AdminClient {
+  readonly #world: AdminWorld
+  readonly #timeoutMs: number
+  readonly #entry: Entry
+  #addresses: readonly Address[]
+  /** Until then, an address at which nothing listens is taken for a wrong one. */
+  #hasAnswered = false
+
+  private constructor(
+    world: AdminWorld,
+    timeoutMs: number,
+    { addresses, entry }: { readonly addresses: readonly Address[]; readonly entry: Entry },
+  ) {
+    this.#world = world
+    this.#timeoutMs = timeoutMs
+    this.#addresses = addresses
+    this.#entry = entry
+  }
+
+  /** Reads how to get in; asks nobody yet. */
+  static async open(world: AdminWorld, access: AdminAccess): Promise<AdminClient> {
+    const { timeoutMs, addresses, entry } = await httpTarget(world, access)
+    return new AdminClient(world, timeoutMs, { addresses, entry })
+  }
+
+  /** As a command's first request it is not repeated, so that it tells at once what is wrong. */
+  status({ once = !this.#hasAnswered }: AskOptions = {}): Promise<ClusterStatus> {
+    return this.#retrying(() => this.#ask<ClusterStatus>('GET', ''), { once })
+  }
+
+  /** What each node that answers says itself. */
+  async everyStatus(): Promise<readonly ClusterStatus[]> {
+    const own = await this.status()
+    const asked = own.nodes.map(async ({ nodeId, http }) => {
+      if (nodeId === own.nodeId) return [own]
+      if (http === null) return []
+      const address = parseAddress(http, `node ${nodeId}`)
+      const outcome = await this.#askOne(address, { method: 'GET', path: '', hasty: true })
+      return outcome.kind === 'answer' ? [outcome.value as ClusterStatus] : []
+    })
+    return (await Promise.all(asked)).flat()
+  }
+
+  async *partitions(topic: string | undefined): AsyncGenerator<PartitionRow> {
+    const filter = topic === undefined ? '' : `&topic=${encodeURIComponent(topic)}`
+    let after = ''
+    for (;;) {
+      const path = `?partitions=true${filter}${after}`
+      const { page } = await this.#retrying(() => this.#ask<{ readonly page: PartitionPage }>('GET', path))
+      yield* page.partitions
+      if (page.next === null) return
+      after = `&after=${encodeURIComponent(page.next)}`
+    }
+  }
+
+  /** All metadata, for a backup; without it where `after` is still in force. */
+  metadataCopy(options: { readonly after: number | undefined; readonly secrets: boolean }): Promise<CopiedMetadata> {
+    const { after, secrets } = options
+    const known = after === undefined ? '' : `&after=${after}`
+    return this.#ask<CopiedMetadata>('GET', `${METADATA_PATH}?secrets=${secrets}${known}`)
+  }
+
+  losses(): Promise<Losses> {
+    return this.#retrying(() => this.#ask<Losses>('GET', '/losses'))
+  }
+
+  /** After `losses`, which found a node that answers. */
+  acceptLoss(request: LossRequest): Promise<AcceptedLosses> {
+    return this.#ask<AcceptedLosses>('POST', '/accept-loss', request)
+  }
+
+  /** A GET below `/cluster` for which the node asks other nodes, so it gets the whole timeout. */
+  query<T>(name: 'reassignments' | 'balance' | 'removal', fields: Query, options: AskOptions = {}): Promise<T> {
+    const pairs = Object.entries(fields).flatMap(([key, value]) =>
+      value === undefined ? [] : `${key}=${encodeURIComponent(value)}`,
+    )
+    const path = `/${name}?${pairs.join('&')}`
+    return this.#retrying(() => this.#ask<T>('GET', path, undefined, { isSlow: true }), options)
+  }
+
+  /** Sets a dynamic broker config for all nodes; null resets it. */
+  async setConfig(name: string, value: string | null): Promise<void> {
+    const body = value === null ? { unset: [name] } : { set: { [name]: value } }
+    await this.#retrying(async () => {
+      await this.#findNode()
+      await this.#ask('PATCH', '/configs', body, { base: API_PATH })
+    })
+  }
+
+  /** From now on, the other nodes are asked too when no given address responds. */
+  addFallbacks({ nodes, nodeId: asked }: ClusterStatus): void {
+    const isLocal = isLoopback(this.#addresses[0]!.host)
+    const others = nodes
+      .flatMap(({ nodeId, http }) => (nodeId === asked || http === null ? [] : parseAddress(http, `node ${nodeId}`)))
+      // The loopback address of a remote node leads to something else from here.
+      .filter(({ host }) => isLocal || !isLoopback(host))
+    const known = new Set(this.#addresses.map(hostPort))
+    this.#addresses = [...this.#addresses, ...others.filter((one) => !known.has(hostPort(one)))]
+  }
+
+  /** Also asks the node that an answer names as the one that can do it. */
+  change<T>(verb: ChangeVerb, body: unknown, { isRepeatable = verb !== 'claim-tiers' } = {}): Promise<T> {
+    const attempt = async (): Promise<T> => {
+      await this.#findNode()
+      return this.#ask<T>('POST', `/${verb}`, body, { isRepeatable })
+    }
+    // A check of the object store may take any time, and must not run several times at once.
+    return this.#retrying(attempt, { isRepeatable, once: verb === 'check-tiers' })
+  }
+
+  /** Finds a node that answers, so that a change is not sent to one that does not and may carry it out later. */
+  async #findNode(): Promise<void> {
+    if (this.#addresses.length > 1) await this.status({ once: true })
+  }
+
+  /** Throws the last failure. What is not repeatable is repeated only while it is certainly not done. */
+  async #retrying<T>(
+    attempt: () => Promise<T>,
+    { once = false, isRepeatable = true }: AskOptions & { readonly isRepeatable?: boolean } = {},
+  ): Promise<T> {
+    const { env, say } = this.#world
+    let untilMs: number | undefined
+    for (let attempts = 1; ; attempts++) {
+      try {
+        return await attempt()
+      } catch (error) {
+        if (once || !(error instanceof PassingFailure)) throw error
+        if (error.mayBeDone && !isRepeatable) throw error
+        if (!this.#hasAnswered && attempts >= UNANSWERED_ATTEMPTS_MAX) throw error
+        const nowMs = env.clock.monotonicMs()
+        if (untilMs === undefined) say(`retrying: ${error.message}`)
+        untilMs ??= nowMs + TIMEOUTS_TO_RETRY * this.#timeoutMs
+        if (nowMs >= untilMs) throw error
+      }
+      await new Promise<void>((resolve) => void env.timers.after(RETRY_MS, resolve))
+    }
+  }
+
+  /** Fails with Failure. An address that answers is asked first from then on. */
+  async #ask<T>(
+    method: HttpCall['method'],
+    path: string,
+    body?: unknown,
+    { base = CLUSTER_PATH, isSlow = false, isRepeatable = true } = {},
+  ): Promise<T> {
+    const left = [...this.#addresses]
+    const errors = new Map<string, Error | ErrorBody>()
+    for (let address = left.shift(); address !== undefined; address = left.shift()) {
+      if (errors.has(hostPort(address))) continue
+      const hasty = method === 'GET' && left.length > 0 && !isSlow
+      const outcome = await this.#askOne(address, { method, base, path, body, hasty })
+      this.#hasAnswered ||= outcome.kind !== 'silent'
+      if (outcome.kind === 'answer') {
+        const first = address
+        this.#addresses = [first, ...this.#addresses.filter((other) => other !== first)]
+        return outcome.value as T
+      }
+      // A node of an earlier version has no such route.
+      const isOlder =
+        NEW_PATHS.some((one) => path.startsWith(one)) && outcome.kind === 'error' && outcome.error.code === 'NOT_FOUND'
+      if (outcome.kind === 'error' && isUndecided(outcome.error)) {
+        throw new PassingFailure(outcome.error.message, true)
+      }
+      if (outcome.kind === 'silent' && !isRepeatable && wasConnected(outcome.error)) {
+        const text = `${hostPort(address)}: ${outcome.error.message}; the change may still take effect`
+        throw new PassingFailure(text, true)
+      }
+      if (outcome.kind === 'error' && !isOlder && !asksElsewhere(outcome.error)) {
+        throw new Failure(this.#explained(outcome.error))
+      }
+      errors.set(hostPort(address), isOlder ? new Error(OLDER_NODE) : outcome.error)
+      const node = outcome.kind === 'error' ? outcome.error.node : undefined
+      const other = node === undefined ? undefined : await this.#addressOf(address, node)
+      if (other !== undefined) left.unshift(other)
+    }
+    const mayPass = [...errors.values()].some((error) =>
+      error instanceof NetError
+        ? this.#hasAnswered || wasConnected(error)
+        : 'code' in error && ['NO_LEADER', 'NOT_READY'].includes(error.code),
+    )
+    const text = nobodyDid(errors)
+    throw mayPass ? new PassingFailure(text, false) : new NobodyAnswers(text)
+  }
+
+  async #askOne(
+    address: Address,
+    asked: {
+      readonly method: HttpCall['method']
+      readonly base?: string
+      readonly path: string
+      readonly body?: unknown
+      /** There are others to ask. */
+      readonly hasty?: boolean
+    },
+  ): Promise<Outcome> {
+    const { method, base = CLUSTER_PATH, path, body, hasty = false } = asked
+    const { check, checkSecrets, ...entry } = this.#entry
+    check(address)
+    if (path.startsWith(`${METADATA_PATH}?secrets=true`)) checkSecrets(address)
+    try {
+      const answer = await this.#world.callHttp(address, {
+        method,
+        path: `${base}${path}`,
+        ...entry,
+        timeoutMs: hasty ? Math.min(HASTY_MS, this.#timeoutMs) : this.#timeoutMs,
+        ...(body === undefined ? {} : { body }),
+      })
+      return outcomeOf(answer, address)
+    } catch (error) {
+      if (!(error instanceof NetError)) throw error
+      const hint = entry.tls === undefined ? '' : encryptionHint(error.message)
+      return { kind: 'silent', error: new NetError(error.code, `${error.message}${hint}`) }
+    }
+  }
+
+  #explained({ code, message }: ErrorBody): string {
+    if (code === 'HTTPS_REQUIRED') {
+      return `${message}; write https://host:port, or give a --command-config with security.protocol=SSL`
+    }
+    const hasShown = this.#entry.headers?.['authorization'] !== undefined
+    return code === 'UNAUTHORIZED' && !hasShown ? LOGIN_HINT : message
+  }
+
+  /** Where a node answers HTTP, as the one at `through` knows; undefined where it does not. */
+  async #addressOf(through: Address, nodeId: number): Promise<Address | undefined> {
+    const outcome = await this.#askOne(through, { method: 'GET', path: '' })
+    if (outcome.kind !== 'answer') return undefined
+    const { nodes } = outcome.value as ClusterStatus
+    const http = nodes.find((node) => node.nodeId === nodeId)?.http ?? null
+    return http === null ? undefined : parseAddress(http, `node ${nodeId}`)
+  }
+}
+
+const METADATA_PATH = '/metadata'
+const NEW_PATHS: readonly string[] = [
+  '/upgrade',
+  METADATA_PATH,
+  '/reassign',
+  '/cancel-reassignments',
+  '/balance',
+  '/remov',
+]
+const OLDER_NODE = 'that node runs an older version; upgrade it first'
+
+/** Another node may know, or be able to do, what this one does not. */
+function asksElsewhere({ code }: ErrorBody): boolean {
+  return ['NOT_LEADER', 'NO_LEADER', 'NOT_READY', 'INTERNAL'].includes(code)
+}
+
+/** The node could not learn whether the controller or the leader has done it. */
+function isUndecided({ code }: ErrorBody): boolean {
+  return ['TIMED_OUT', 'REQUEST_TIMED_OUT', 'UNREACHABLE', 'NOT_CONTROLLER'].includes(code)
+}
+
+/** The request may have arrived. */
+function wasConnected({ code }: NetError): boolean {
+  return ['ECONNRESET', 'EPIPE', 'ETIMEDOUT'].includes(code)
+}
+
+function outcomeOf({ status, body }: HttpAnswer, address: Address): Outcome {
+  const value = parsed(body)
+  if (typeof value !== 'object' || value === null) throw stranger(address)
+  if (status === 200) return { kind: 'answer', value }
+  const { error } = value as { readonly error?: Partial<ErrorBody> }
+  if (error?.code === undefined || error.message === undefined) throw stranger(address)
+  return { kind: 'error', error: { ...error, code: error.code, message: error.message } }
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+function stranger(address: Address): Failure {
+  return new Failure(`${hostPort(address)} is not a Chronik HTTP API; give a node's HTTP address with --http host:port`)
+}
+
+function nobodyDid(errors: ReadonlyMap<string, Error | ErrorBody>): string {
+  const nothingThere = [...errors.values()].every((error) => error instanceof NetError && error.code === 'ECONNREFUSED')
+  if (!nothingThere) {
+    return [...errors].map(([address, { message }]) => `${address}: ${message}`).join('; ')
+  }
+  const where = [...errors.keys()].join(', ')
+  return `no HTTP server responds at ${where}; give a node's HTTP address with --http host:port, or start a node with "chronik start"`
+}

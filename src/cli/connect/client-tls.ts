@@ -1,0 +1,78 @@
+// The keystore and truststore that a client properties file names.
+
+import { usage } from '../../base/failure.ts'
+import type { ConnectTls } from '../../env/tls.ts'
+import { KeyStoreError } from '../../security/key-store.ts'
+import {
+  authoritiesFrom,
+  identityFrom,
+  type SettingText,
+  storeFiles,
+  versionsFrom,
+} from '../../security/store-settings.ts'
+
+/** Fails with DiskError, or with a usage failure where there is no such file. */
+export type FileReader = (path: string) => Promise<Uint8Array>
+
+/** The properties of keystores and truststores. */
+export const STORE_PROPERTIES: readonly string[] = [
+  'ssl.certificate.location',
+  'ssl.key.location',
+  'ssl.key.password',
+  'ssl.keystore.certificate.chain',
+  'ssl.keystore.key',
+  'ssl.keystore.location',
+  'ssl.keystore.password',
+  'ssl.keystore.type',
+  'ssl.truststore.certificates',
+  'ssl.truststore.location',
+  'ssl.truststore.password',
+  'ssl.truststore.type',
+]
+
+/** They tune the TLS of Java. */
+export const JAVA_TLS_PROPERTIES: readonly string[] = [
+  'ssl.keymanager.algorithm',
+  'ssl.protocol',
+  'ssl.provider',
+  'ssl.secure.random.implementation',
+  'ssl.trustmanager.algorithm',
+]
+
+/** For an error message. Without its separator, a line has its value in its name. */
+export const withoutSecret = (name: string): string =>
+  name.replace(/(password|secret|auth\.token|user\.info).+/s, '$1…')
+
+/** Fails (exit code 2) with what is wrong in the file at `path`. */
+export async function tlsFrom(path: string, given: SettingText, read: FileReader): Promise<ConnectTls> {
+  const text = await withSeparateFiles(given, read)
+  const files = new Map<string, Uint8Array>()
+  for (const file of storeFiles(text)) files.set(file, await read(file))
+  try {
+    const identity = identityFrom(text, files)
+    const authorities = authoritiesFrom(text, files)
+    const versions = versionsFrom(text)
+    return {
+      ...(identity === undefined ? {} : { identity }),
+      ...(authorities === undefined ? {} : { authorities }),
+      ...(versions === undefined ? {} : { versions }),
+    }
+  } catch (error) {
+    if (!(error instanceof KeyStoreError)) throw error
+    throw usage(`${path}: ${error.message}`)
+  }
+}
+
+/** librdkafka has the certificate and its key in a file each. */
+async function withSeparateFiles(given: SettingText, read: FileReader): Promise<SettingText> {
+  const certificate = given('ssl.certificate.location')
+  const key = given('ssl.key.location')
+  if (certificate === '' && key === '') return given
+  const contentOf = async (path: string): Promise<string> =>
+    path === '' ? '' : new TextDecoder().decode(await read(path))
+  const found: Readonly<Record<string, string>> = {
+    'ssl.keystore.certificate.chain': await contentOf(certificate),
+    'ssl.keystore.key': await contentOf(key),
+  }
+  return (name) => found[name] ?? given(name)
+}

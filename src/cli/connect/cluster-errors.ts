@@ -1,0 +1,104 @@
+// Turns the client's errors into failures that name the cause and say what to do.
+
+import { groupConfigs } from '../../base/config/group-configs.ts'
+import { topicConfigs } from '../../base/config/topic-configs.ts'
+import { Failure } from '../../base/failure.ts'
+import { nearest } from '../../base/nearest.ts'
+import { visibleText } from '../../base/visible-text.ts'
+import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
+import { ProduceError } from '../../client/producer/produce-batch.ts'
+
+const FLAGS = {
+  config: '--command-config',
+  noListener: `start a node with "chronik start", or give a node's address with --bootstrap host:port`,
+}
+
+export interface Attempt {
+  /** The bootstrap addresses. */
+  readonly where: string
+  /** Whether one of them has responded. */
+  readonly isConnected: boolean
+  readonly usesTls: boolean
+  readonly usesSasl: boolean
+  /** Another command for the same cluster. */
+  readonly suggest: (words: string) => string
+  /** For a second cluster, which other options select. */
+  readonly flags?: typeof FLAGS
+}
+
+/** Returns other errors unchanged. */
+export function explained(error: unknown, attempt: Attempt): unknown {
+  const failure = (text: string): Failure => new Failure(visibleText(text), { cause: error })
+  if (error instanceof RequestError) return failure(requestText(error, attempt))
+  if (error instanceof KafkaError) {
+    const hint = hintFor(error, attempt)
+    return failure(hint === undefined ? error.message : `${error.message} (${hint})`)
+  }
+  if (error instanceof ProduceError || error instanceof ClientError) return failure(error.message)
+  return error
+}
+
+export const truststoreHint = (flag = FLAGS.config): string =>
+  ` (set ssl.truststore.location in the ${flag} file to the CA certificates to trust)`
+
+function requestText({ fault, message }: RequestError, attempt: Attempt): string {
+  const { where, isConnected, usesTls, usesSasl, flags = FLAGS } = attempt
+  if (!isConnected && /malformed response|no version of Metadata/.test(message) && !usesTls) {
+    return `${message} (is that a broker's plaintext listener, and not its HTTP, controller or TLS port?)`
+  }
+  if (fault === 'lost' && !isConnected && !usesSasl) {
+    return (
+      `${message} (if the listener requires SASL, use ${flags.config} FILE with security.protocol=SASL_SSL or SASL_PLAINTEXT, ` +
+      'sasl.username and sasl.password)'
+    )
+  }
+  if (fault !== 'not-sent' || message.includes('token endpoint')) return message
+  if (/ECONNREFUSED/.test(message)) {
+    return isConnected
+      ? `connected through ${where}, but a node that this command needs is down or advertises a wrong address: ${message}`
+      : `nothing listens at ${where}; ${flags.noListener}`
+  }
+  if (!usesTls) {
+    if (isConnected || !/closed|ECONNRESET/.test(message)) return message
+    return `${message} (if the listener uses TLS, use ${flags.config} FILE with security.protocol=SSL)`
+  }
+  if (/certificate|self.signed|issuer/i.test(message)) return `${message}${truststoreHint(flags.config)}`
+  return /wrong version|disconnected before|packet length/i.test(message)
+    ? `${message} (does that listener use TLS?)`
+    : message
+}
+
+function configNameHint(message: string): string | undefined {
+  const [, kind, name] = /Unknown (topic|group) config name: (\S+)$/.exec(message) ?? []
+  if (name === undefined) return undefined
+  const near = nearest(name, Object.keys(kind === 'topic' ? topicConfigs : groupConfigs))
+  return near === undefined ? 'docs/configuration.md lists all' : `did you mean ${near}?`
+}
+
+function hintFor({ error, message }: KafkaError, { suggest }: Attempt): string | undefined {
+  switch (error) {
+    case 'INVALID_CONFIG':
+      return configNameHint(message)
+    case 'INCONSISTENT_GROUP_PROTOCOL':
+      return `the id belongs to a share group, or to members with other assignors; ${suggest('group list')} shows the type of each group`
+    case 'UNKNOWN_TOPIC_OR_PARTITION':
+      return `${suggest('topic list')} lists the topics`
+    case 'GROUP_ID_NOT_FOUND':
+      return `${suggest('group list')} lists the groups`
+    case 'RESOURCE_NOT_FOUND':
+      return `${suggest('user list')} lists the users`
+    case 'TOPIC_ALREADY_EXISTS':
+      return 'add --if-not-exists to ignore this'
+    case 'TOPIC_AUTHORIZATION_FAILED':
+    case 'GROUP_AUTHORIZATION_FAILED':
+    case 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED':
+    case 'CLUSTER_AUTHORIZATION_FAILED':
+      return 'no ACL allows this operation for your principal, or one denies it'
+    case 'LEADER_NOT_AVAILABLE':
+    case 'COORDINATOR_NOT_AVAILABLE':
+    case 'NOT_CONTROLLER':
+      return 'electing a leader needs a majority of the replicas; check whether nodes are down'
+    default:
+      return undefined
+  }
+}

@@ -1,0 +1,47 @@
+// The login in a file of settings for clients, as Java's clients have it (`sasl.jaas.config`), or librdkafka's (`sasl.username`).
+
+import { type PasswordLogin, LOGIN_MECHANISMS } from '../../client/login.ts'
+import { parseJaas } from '../../base/config/jaas.ts'
+import { usage } from '../../base/failure.ts'
+
+/** The properties that stand for each setting of OAUTHBEARER. */
+export const OAUTH_PROPERTIES = {
+  url: ['sasl.oauthbearer.token.endpoint.url'],
+  clientId: ['sasl.oauthbearer.client.credentials.client.id', 'sasl.oauthbearer.client.id'],
+  clientSecret: ['sasl.oauthbearer.client.credentials.client.secret', 'sasl.oauthbearer.client.secret'],
+  scope: ['sasl.oauthbearer.scope'],
+  extensions: ['sasl.oauthbearer.extensions'],
+  urlEncode: ['sasl.oauthbearer.header.urlencode'],
+  authorities: ['https.ca.location'],
+  classes: ['sasl.login.callback.handler.class', 'sasl.oauthbearer.jwt.retriever.class'],
+  /** The URL implies the method, and this client does not look into a token. */
+  implied: ['sasl.oauthbearer.method', 'sasl.oauthbearer.scope.claim.name', 'sasl.oauthbearer.sub.claim.name'],
+} as const
+export type OAuthSetting = keyof typeof OAUTH_PROPERTIES
+
+/** `text`: of a setting, '' where it is not there. Fails (exit code 2) with what is wrong in the file at `path`. */
+export function loginIn(path: string, text: (name: string) => string): PasswordLogin {
+  const given = text('sasl.mechanism')
+  const mechanism = LOGIN_MECHANISMS.find((one) => one === (given || 'SCRAM-SHA-512').toUpperCase())
+  if (mechanism === undefined) {
+    throw usage(
+      `${path}: sasl.mechanism=${given}: this client supports only ${LOGIN_MECHANISMS.join(', ')}, OAUTHBEARER`,
+    )
+  }
+  const stray = Object.values(OAUTH_PROPERTIES)
+    .flat()
+    .find((name) => name.startsWith('sasl.') && text(name) !== '')
+  if (stray !== undefined) throw usage(`${path}: ${stray} needs sasl.mechanism=OAUTHBEARER`)
+  const jaas = jaasOptions(path, text('sasl.jaas.config'))
+  const user = jaas.get('username') ?? text('sasl.username')
+  const password = jaas.get('password') ?? text('sasl.password')
+  const isToken = jaas.get('tokenauth')?.toLowerCase() === 'true' ? { isToken: true } : {}
+  if (user !== '' && password !== '') return { mechanism, user, password, ...isToken }
+  throw usage(`${path}: no SASL credentials; give sasl.username and sasl.password, or both in sasl.jaas.config`)
+}
+
+export function jaasOptions(path: string, config: string): ReadonlyMap<string, string> {
+  const options = config.trim() === '' ? new Map<string, string>() : parseJaas(config)?.options
+  if (options !== undefined) return options
+  throw usage(`${path}: sasl.jaas.config is not of the form: class required name="value" …;`)
+}

@@ -1,0 +1,68 @@
+// Profiles stand for the variables that the commands look at, and what is wrong in them is named.
+
+import assert from 'node:assert/strict'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import { NodeDisk } from '../../env/node/node-disk.ts'
+import { EXAMPLE, profileNameOf, profilesPath, readProfiles, variablesOf } from './profiles.ts'
+
+const folder = mkdtempSync(join(tmpdir(), 'chronik-profiles-'))
+after(() => rmSync(folder, { recursive: true }))
+const path = join(folder, 'profiles.toml')
+const world = (environment: Readonly<Record<string, string>> = {}) => ({
+  environment: { CHRONIK_PROFILES: path, ...environment },
+  workingDirectory: folder,
+  disk: new NodeDisk(),
+})
+
+test('the file is where others keep theirs, unless it is named', () => {
+  const pathOf = (environment: Readonly<Record<string, string>>): string =>
+    profilesPath({ environment, workingDirectory: '/here' })
+  assert.equal(pathOf({ HOME: '/me' }), '/me/.config/chronik/profiles.toml')
+  assert.equal(pathOf({ HOME: '/me', XDG_CONFIG_HOME: '/c' }), '/c/chronik/profiles.toml')
+  assert.equal(pathOf({ CHRONIK_PROFILES: 'mine.toml' }), '/here/mine.toml')
+})
+
+test('a flag names a profile, or else a variable', () => {
+  const set = { CHRONIK_PROFILE: 'v' }
+  for (const [args, environment, named] of [
+    [['topic', 'list', '--profile', 'a'], set, { name: 'a', isFlag: true }],
+    [['topic', '--profile=a', 'list'], {}, { name: 'a', isFlag: true }],
+    [['topic', 'list'], set, { name: 'v', isFlag: false }],
+    [['produce', '--', '--profile', 'a'], {}, undefined],
+    [['topic', 'list', '--profile'], {}, undefined],
+    [['topic'], { CHRONIK_PROFILE: '' }, undefined],
+  ] as const) {
+    assert.deepEqual(profileNameOf(args, environment), named, args.join(' '))
+  }
+})
+
+test('a flag says more than variables that are set, a variable with a name less', async () => {
+  assert.deepEqual(await readProfiles(world()), new Map())
+  writeFileSync(path, `${EXAMPLE}\n[test]\nbootstrap = ["a:1", "b:2"]\ncommand-config = "x"\n`)
+  assert.deepEqual(await variablesOf({ name: 'production', isFlag: true }, world()), {
+    CHRONIK_BOOTSTRAP: '10.0.0.1:9092,10.0.0.2:9092',
+    CHRONIK_CLUSTER_HTTP: '10.0.0.1:6092,10.0.0.2:6092',
+    CHRONIK_HTTP_TOKEN_FILE: '/etc/chronik/http-token',
+  })
+  const set = world({ CHRONIK_BOOTSTRAP: 'c:3' })
+  const others = { CHRONIK_COMMAND_CONFIG: 'x' }
+  assert.deepEqual(await variablesOf({ name: 'test', isFlag: false }, set), others)
+  assert.deepEqual(await variablesOf({ name: 'test', isFlag: true }, set), { ...others, CHRONIK_BOOTSTRAP: 'a:1,b:2' })
+  const missing = variablesOf({ name: 'tset', isFlag: true }, world())
+  await assert.rejects(missing, /--profile: there is no profile tset; did you mean test\?/)
+})
+
+test('what is wrong in the file is named', async () => {
+  for (const [text, message] of [
+    ['bootstrap = "a:1"', /profiles\.toml: bootstrap is not a profile; a profile looks like this/],
+    ['[a]\nbootstarp = "a:1"', /unknown key bootstarp in profile a; valid keys are bootstrap, http, token-file/],
+    ['[a]\nbootstrap = 9092', /bootstrap in profile a must be a quoted string/],
+    ['[a', /profiles\.toml:1:2: /],
+  ] as const) {
+    writeFileSync(path, text)
+    await assert.rejects(readProfiles(world()), message)
+  }
+})

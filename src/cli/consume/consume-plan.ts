@@ -1,0 +1,230 @@
+// What `chronik consume` was asked for: which records, of which partitions, from where on, and how they are printed.
+
+import { describeTopics, listTopics } from '../../client/admin/topics.ts'
+import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
+import type { Isolation } from '../../client/consumer/consumer-options.ts'
+import { offsetsOfLast } from '../../client/consumer/last-records.ts'
+import { offsetsOfLastUncommitted } from '../../client/consumer/last-uncommitted.ts'
+import type { StartFrom, TopicPartition } from '../../client/partition-offsets.ts'
+import type { RecordPart } from '../../schemas/records/decoder.ts'
+import { wholeNumber } from '../../base/given-values.ts'
+import { type AccessOptions, timeMs, timeoutMsOf } from '../connect/cluster-access.ts'
+import type { AdminAccess } from '../connect/admin-client.ts'
+import type { ConsumeDecoding } from './decoding.ts'
+import { ConsumeFormats } from './formats.ts'
+import { WhereFilter, type WhereOptions } from './where.ts'
+import type { DataWorld } from '../data-world.ts'
+import { Failure, usage } from '../../base/failure.ts'
+import { type FormatOptions, separatorOf } from '../format-options.ts'
+import { parseTemplate, render } from './record-template.ts'
+import { lineFromRecord, type PrintedRecord } from '../record-text.ts'
+import { suggested } from '../terminal/suggestion.ts'
+
+export interface ConsumeOptions extends AccessOptions, AdminAccess, WhereOptions, FormatOptions {
+  readonly decode?: boolean
+  readonly rawKeys?: boolean
+  readonly regex?: boolean
+  readonly from?: string
+  readonly partition?: readonly string[]
+  readonly max?: string
+  readonly untilEnd?: boolean
+  readonly group?: string
+  readonly share?: string
+  readonly exec?: readonly string[]
+  readonly fromBeginning?: boolean
+  readonly uncommitted?: boolean
+  readonly isolationLevel?: Isolation
+  readonly json?: boolean
+  readonly printKeys?: boolean
+  readonly keySeparator?: string
+  readonly format?: string
+  readonly quiet?: boolean
+}
+
+/** A place in every partition; `last`: so many records before its end. */
+export type Place = StartFrom | { readonly last: number }
+
+export interface SharePlan {
+  readonly groupId: string
+  /** Undefined: the records are printed. */
+  readonly command:
+    | {
+        readonly program: string
+        readonly args: readonly string[]
+        readonly input: (record: ConsumedRecord) => Uint8Array
+      }
+    | undefined
+}
+
+export interface Plan {
+  /** Names; with `regex`, patterns of whole names. */
+  readonly topics: readonly string[]
+  readonly regex: boolean
+  readonly from: Place
+  readonly partitions: readonly number[] | undefined
+  readonly max: number
+  readonly untilEnd: boolean
+  readonly group: string | undefined
+  readonly share: SharePlan | undefined
+  readonly isolation: Isolation
+  readonly decoding?: ConsumeDecoding | undefined
+  readonly formats: ConsumeFormats
+  readonly where: WhereFilter
+  readonly print: (record: PrintedRecord) => Uint8Array
+  readonly quiet: boolean
+  readonly timeoutMs: number
+}
+
+export function planOf(topics: readonly string[], given: ConsumeOptions, world: DataWorld): Plan {
+  const { group } = given
+  const partitions = given.partition?.map((text) => wholeNumber(text, '--partition'))
+  const from = placeOf(given.from ?? 'beginning', '--from', world)
+  if (group !== undefined && partitions !== undefined) {
+    throw usage('--partition cannot be used with --group, because the group assigns the partitions')
+  }
+  if (group !== undefined && typeof from === 'object') {
+    throw usage(
+      'with --group, --from must be beginning or end; it applies only to partitions that have no committed offset',
+    )
+  }
+  if (given.rawKeys === true && given.decode !== true) throw usage('--raw-keys needs --decode')
+  return {
+    topics: [...new Set(topics)],
+    regex: given.regex === true,
+    from,
+    partitions: partitions && [...new Set(partitions)],
+    max: given.max === undefined ? Infinity : wholeNumber(given.max, '--max', 1),
+    untilEnd: given.untilEnd === true,
+    group,
+    share: shareOf(given, world),
+    isolation: given.uncommitted === true ? 'read_uncommitted' : (given.isolationLevel ?? 'read_committed'),
+    formats: new ConsumeFormats(world, { key: given.keyFormat, value: given.valueFormat }, hintedParts(given)),
+    where: new WhereFilter(given),
+    print: printerOf(given),
+    quiet: given.quiet === true,
+    timeoutMs: timeoutMsOf(given),
+  }
+}
+
+/** The parts that are printed for a person to read. */
+function hintedParts(given: ConsumeOptions): RecordPart[] {
+  const { quiet, exec, json, printKeys, keySeparator, format } = given
+  if (quiet === true || exec !== undefined) return []
+  const hasKeys = (json ?? printKeys ?? keySeparator) !== undefined || /%[kj]/.test(format ?? '')
+  const hasValues = format === undefined || /%[vsj]/.test(format)
+  return [...(hasKeys ? (['key'] as const) : []), ...(hasValues ? (['value'] as const) : [])]
+}
+
+function shareOf(given: ConsumeOptions, world: DataWorld): SharePlan | undefined {
+  const { share: groupId, exec } = given
+  if (groupId === undefined) {
+    if (exec !== undefined) throw usage('--exec needs --share')
+    return undefined
+  }
+  if (groupId === '') throw usage('--share is empty')
+  if (given.group !== undefined) throw usage('give either --group or --share')
+  if (given.partition !== undefined) {
+    throw usage('--partition cannot be used with --share, because the group assigns the partitions')
+  }
+  if ((given.where ?? given.whereKey) !== undefined) {
+    throw usage('--where and --where-key cannot be used with --share, because skipped records would leave the queue')
+  }
+  const alter = (config: string): string => suggested(world, given, `group alter --config ${config}`, groupId)
+  if (given.from !== undefined || given.fromBeginning === true) {
+    const earliest = alter('share.auto.offset.reset=earliest')
+    throw usage(`where a share group starts is a config of the group; omit --from, and run ${earliest}`)
+  }
+  if (given.uncommitted === true || given.isolationLevel !== undefined) {
+    const level = alter(`share.isolation.level=${given.isolationLevel ?? 'read_uncommitted'}`)
+    throw usage(`the isolation level of a share group is a config of the group; run ${level}`)
+  }
+  if (exec === undefined) return { groupId, command: undefined }
+  const [program = '', ...args] = exec
+  if (program === '') throw usage('--exec needs a program')
+  const isFormatted = (given.json ?? given.printKeys ?? given.keySeparator ?? given.format) !== undefined
+  const input = isFormatted ? printerOf(given) : ({ value }: ConsumedRecord) => value ?? new Uint8Array(0)
+  return { groupId, command: { program, args, input } }
+}
+
+function printerOf(given: ConsumeOptions): Plan['print'] {
+  const { json = false, printKeys = false, keySeparator, format } = given
+  const withKeys = printKeys || keySeparator !== undefined
+  if (json && withKeys) {
+    throw usage('--json already prints keys; omit --print-keys and --key-separator')
+  }
+  if (format !== undefined) {
+    if (json || withKeys) throw usage('--format cannot be used with --json, --print-keys or --key-separator')
+    const template = parseTemplate(format)
+    return (record) => render(template, record)
+  }
+  const output = { json, keySeparator: withKeys ? (separatorOf(keySeparator) ?? '\t') : undefined }
+  return (record) => lineFromRecord(record, output)
+}
+
+/** `option` is named where `text` is no place. */
+export function placeOf(text: string, option: string, world: DataWorld): Place {
+  if (text === 'beginning' || text === 'end') return text
+  // Kafka's words for them.
+  if (text === 'earliest' || text === 'latest') return text === 'latest' ? 'end' : 'beginning'
+  const offset = /^(?:offset:)?(\d+)$/.exec(text)?.[1]
+  if (offset !== undefined) return { offset: wholeNumber(offset, option) }
+  if (/^-\d+$/.test(text)) return { last: wholeNumber(text.slice(1), option) }
+  const date = text.replace(/^timestamp:/, '')
+  // Without a digit, it was hardly meant to be a date.
+  if (date !== text || /\d|day|^(now|tomorrow)\b/i.test(text)) return { timestampMs: timeMs(date, option, world) }
+  throw usage(`${option}: expected beginning, end, an offset or a date, but got ${text}`)
+}
+
+/** `listCommand` is suggested if no topic matches. */
+export async function partitionsOf(cluster: Cluster, plan: Plan, listCommand: string): Promise<TopicPartition[]> {
+  const topics = plan.regex
+    ? await matching(cluster, plan.topics, listCommand)
+    : await describeTopics(cluster, plan.topics)
+  return topics.flatMap(({ name, partitions: { length } }) => {
+    const wanted = plan.partitions ?? Array.from({ length }, (_, i) => i)
+    for (const partition of wanted) {
+      if (partition >= length) {
+        throw usage(`--partition: ${name} has only partitions 0 to ${length - 1}`)
+      }
+    }
+    return wanted.map((partition) => ({ topic: name, partition }))
+  })
+}
+
+/** Those that there are now. Internal ones have to be meant: their names begin with `__`. */
+async function matching(cluster: Cluster, patterns: readonly string[], listCommand: string): Promise<TopicInfo[]> {
+  const tests = patterns.map((text) => ({ text, pattern: patternOf(text) }))
+  const all = await listTopics(cluster)
+  const found = all.filter(({ name }) =>
+    tests.some(({ text, pattern }) => pattern.test(name) && (!name.startsWith('__') || text.startsWith('__'))),
+  )
+  if (found.length > 0) return found
+  throw new Failure(
+    `no topic matches ${patterns.join(' or ')}; the expression must match the whole name, and .* matches any text ` +
+      `(${listCommand} lists the topics)`,
+  )
+}
+
+function patternOf(text: string): RegExp {
+  try {
+    return new RegExp(`^(?:${text})$`, 'u')
+  } catch (error) {
+    throw usage(`--regex: ${error instanceof Error ? error.message : String(error)}`)
+  }
+}
+
+/** Where to begin in each partition. Without a reader's `isolation`, `last` counts open transactions but not aborted ones. */
+export async function startsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  from: Place,
+  isolation?: Isolation,
+): Promise<(TopicPartition & { readonly from: StartFrom })[]> {
+  if (typeof from !== 'object' || !('last' in from)) return partitions.map((at) => ({ ...at, from }))
+  const offsets =
+    isolation === 'read_uncommitted'
+      ? await offsetsOfLastUncommitted(cluster, partitions, from.last)
+      : await offsetsOfLast(cluster, partitions, from.last, isolation ?? 'read_uncommitted')
+  return partitions.map((at, i) => ({ ...at, from: { offset: offsets[i]! } }))
+}

@@ -1,0 +1,138 @@
+// The state of a cluster as text.
+
+import type { ClusterStatus, NodeStatus, PartitionRow } from '../../admin/cluster-status.ts'
+import { plural } from '../terminal/amounts.ts'
+import { type Cell, textTable } from '../terminal/text-table.ts'
+
+export function clusterText(status: ClusterStatus): string {
+  const { leader, epoch } = status.controller
+  const head = [
+    ['cluster', status.clusterId],
+    ['controller', leader === null ? 'unknown' : `node ${leader}, epoch ${epoch}`],
+    ['partitions', totalsText(status.partitions)],
+    ...(status.level === undefined ? [] : [['formats', levelText(status.level)]]),
+    ...machinesRow(status),
+    ...changeRows(status),
+    ...encryptionRow(status.nodes),
+    ...troubleRows(status.nodes),
+    ['seen by', `node ${status.nodeId}`],
+    ...(status.suspects === undefined ? [] : [['suspects', suspectsText(status.suspects)]]),
+  ]
+  return [...head.map(([label = '', value = '']) => `${label.padEnd(12)}${value}`), '', nodeTable(status.nodes)].join(
+    '\n',
+  )
+}
+
+function totalsText(totals: ClusterStatus['partitions']): string {
+  const troubles = [
+    [totals.underReplicated, 'under-replicated'],
+    [totals.underMinInSync, 'under min.insync.replicas'],
+    [totals.offline, 'offline'],
+  ] as const
+  const some = troubles.filter(([count]) => count > 0).map(([count, what]) => `${count} ${what}`)
+  const state = totals.total === 0 ? '' : some.length === 0 ? ', all in sync' : `: ${some.join(', ')}`
+  return `${totals.total} in ${plural(totals.topics, 'topic')}${state}`
+}
+
+const byMachine = (nodes: readonly NodeStatus[]): NodeStatus[][] => [
+  ...Map.groupBy(nodes, ({ machine, nodeId }) => machine ?? nodeId).values(),
+]
+
+/** Replicas never share a machine, so as many machines as nodes may fail. */
+function machinesRow({ nodes, spareNodes }: ClusterStatus): string[][] {
+  const machines = byMachine(nodes)
+  if (machines.length === nodes.length) return []
+  const up = machines.filter((shards) => shards.every((shard) => shard.up)).length
+  const spare = `${spareNodes === 0 ? 'none' : spareNodes} can stop without interrupting writes`
+  return [['machines', `${up} of ${machines.length} up with all shards; ${spare}`]]
+}
+
+function changeRows({ partitions, joining }: ClusterStatus): string[][] {
+  const { reassigning } = partitions
+  const moving = `${plural(reassigning ?? 0, 'partition')}, see "chronik cluster reassignments"`
+  return [
+    ...(reassigning === undefined ? [] : [['moving', moving]]),
+    ...(joining === undefined ? [] : [['joining', `node ${joining.join(', ')}`]]),
+  ]
+}
+
+function levelText({ inForce, known }: NonNullable<ClusterStatus['level']>): string {
+  if (inForce >= known) return `feature level ${inForce}`
+  return `feature level ${inForce}; an upgrade is not finalized yet, see "chronik cluster upgrade --help"`
+}
+
+/** Of what nodes send each other, as the answering one knows it; none where it is connected with no other. */
+function encryptionRow(nodes: readonly NodeStatus[]): [string, string][] {
+  const others = nodes.filter(({ encrypted }) => encrypted !== undefined)
+  if (others.length === 0) return []
+  const open = others.filter(({ encrypted }) => encrypted === false)
+  if (open.length === 0) return [['encryption', 'between nodes']]
+  const names = open.map(({ nodeId }) => `node ${nodeId}`).join(', ')
+  return [['encryption', open.length === others.length ? 'not between nodes' : `not with ${names}`]]
+}
+
+/** Of nodes that the answering one does not reach. */
+const troubleRows = (nodes: readonly NodeStatus[]): [string, string][] =>
+  nodes.flatMap(({ nodeId, up, trouble }) =>
+    up || trouble === undefined ? [] : [['missing', `node ${nodeId}: ${trouble}`]],
+  )
+
+function suspectsText({ replicas, stuck }: NonNullable<ClusterStatus['suspects']>): string {
+  const waiting = `${plural(replicas, 'replica')} of this node excluded from quorums until recovered`
+  if (stuck === 0) return waiting
+  return `${waiting}; ${stuck} cannot recover: too few other replicas are intact`
+}
+
+const NODE_HEAD = ['node', 'state', 'leads', 'replicas', 'rack', 'kafka', 'raft', 'http', 'version']
+
+/** The roles are shown only if they differ, and the machines only if there are shards. */
+function nodeTable(nodes: readonly NodeStatus[]): string {
+  const from = nodes.some(({ machine }) => machine !== undefined) ? 0 : 1
+  const to = nodes.some(({ role }) => role === 'learner') ? undefined : -1
+  const rows = byMachine(nodes)
+    .flat()
+    .map((node) => [node.machine ?? '-', ...nodeRow(node), node.role ?? 'voter'].slice(from, to))
+  return textTable(['machine', ...NODE_HEAD, 'metadata'].slice(from, to), rows)
+}
+
+function stateOf({ up, leaving, draining, leaders }: NodeStatus): string {
+  if (leaving === true) return up ? 'leaving' : 'down, leaving'
+  if (!up) return 'down'
+  if (!draining) return 'up'
+  return leaders === 0 ? 'drained' : 'draining'
+}
+
+function nodeRow(node: NodeStatus): Cell[] {
+  const kafka = Object.values(node.kafka).join(' ')
+  return [
+    node.nodeId,
+    stateOf(node),
+    node.leaders,
+    node.replicas,
+    node.rack ?? '-',
+    kafka,
+    node.raft ?? '-',
+    node.http ?? '-',
+    node.version ?? '-',
+  ]
+}
+
+const PARTITION_HEAD = ['topic', 'partition', 'leader', 'epoch', 'replicas', 'in sync', 'high watermark', 'end']
+
+export function partitionsText(rows: readonly PartitionRow[]): string {
+  return textTable(
+    PARTITION_HEAD,
+    rows.map((row) => [
+      row.topic,
+      row.partition,
+      row.leader ?? 'none',
+      row.leaderEpoch,
+      row.reassignment === undefined
+        ? row.replicas.join(',')
+        : `${row.reassignment.voters.join(',')} -> ${row.reassignment.target.join(',')}`,
+      row.isr.join(','),
+      row.highWatermark ?? '-',
+      row.logEnd ?? '-',
+    ]),
+  )
+}

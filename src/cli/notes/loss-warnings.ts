@@ -1,0 +1,34 @@
+// What an accepted loss means for transactions and groups, beyond the lost records.
+
+import type { PartitionName } from '../../admin/loss-admin.ts'
+import { METADATA_TOPIC } from '../../controller/metadata/metadata-image.ts'
+
+const TORN =
+  'transactions may be torn: committed in some partitions, and lost or aborted in others.\n' +
+  'Stop transactional producers until a minute after the recovery, or their next commit may expose aborted records'
+
+const OF_INTERNAL_TOPICS: ReadonlyMap<string, string> = new Map([
+  [
+    '__transaction_state',
+    'transactions that the coordinator has forgotten are aborted wherever they are still open, even if their commit was acknowledged, ' +
+      'and producers that were fenced may be accepted again',
+  ],
+  ['__consumer_offsets', 'groups may go back to older committed offsets, or lose them and follow auto.offset.reset'],
+  [
+    '__share_group_state',
+    'share groups may deliver acknowledged records again; a group that has lost a start offset gets no records from that partition ' +
+      'until you run "chronik group reset-offsets"',
+  ],
+  [
+    '__chronik_schemas',
+    'the newest schemas may be lost, and their ids may be assigned to other schemas: import them again before clients register any',
+  ],
+])
+
+export function lossWarnings(partitions: readonly PartitionName[]): string[] {
+  const topics = new Set(partitions.map(({ topic }) => topic))
+  topics.delete(METADATA_TOPIC)
+  if (topics.size === 0) return []
+  const internal = [...OF_INTERNAL_TOPICS].filter(([topic]) => topics.has(topic))
+  return [TORN, ...internal.map(([topic, text]) => `${topic}: ${text}`)].map((text) => `warning: ${text}`)
+}

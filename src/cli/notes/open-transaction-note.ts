@@ -1,0 +1,15 @@
+// The note with which `topic describe` and `group describe` point to an open transaction.
+
+import type { HeldPartition } from '../../client/transactions/held-partitions.ts'
+import { plural } from '../terminal/amounts.ts'
+
+/** One line, or none if no partition is known to be held back. */
+export function heldBackNote(held: readonly HeldPartition[] | null, listCommand: string): string[] {
+  const [first, ...others] = held ?? []
+  if (first === undefined) return []
+  const more = others.length > 0 ? ` and in ${plural(others.length, 'other partition')}` : ''
+  return [
+    `an open transaction holds back read_committed consumers in ${first.topic}-${first.partition} ` +
+      `at offset ${first.lastStableOffset}${more} (${listCommand} shows it)\n`,
+  ]
+}

@@ -1,0 +1,68 @@
+// The options of a cluster as people write them: `1@127.0.0.1:9192,2@127.0.0.1:9193`.
+
+import type { ClusterPeer } from '../../server/cluster-options.ts'
+import { usage } from '../../base/failure.ts'
+import type { Gathered, Given } from './gather.ts'
+import { parseAddress } from '../../base/given-values.ts'
+import type { StartCluster } from './start.ts'
+
+export const RAFT_PORT = 9192
+
+/**
+ * Undefined for a standalone node. `kafkaHost`: the first advertised host, where a joining node listens unless it is told otherwise. Fails
+ * (exit code 2) if only settings are given that mean nothing without a Raft address.
+ */
+export function parseCluster(
+  { nodeId, kafkaHost }: { readonly nodeId: number | undefined; readonly kafkaHost: string },
+  gathered: Gathered,
+): StartCluster | undefined {
+  const given = (key: string): Given | undefined => {
+    const found = gathered.get(key)
+    return found === undefined || found.text.trim() === '' ? undefined : found
+  }
+  const [peersGiven, joinGiven] = [given('peers'), given('join')]
+  const [raft, advertisedRaft] = [given('raft'), given('advertised.raft')].map(
+    (address) => address && parseAddress(address.text, address.place),
+  )
+  const secretFile = given('cluster.secret.file')
+  const lostDirectory = given('lost.directory')
+  const peers = peersGiven && parsePeers(peersGiven)
+  const join = joinGiven?.text.split(',').map((part) => parseAddress(part.trim(), joinGiven.place))
+  const listed = peers?.find((peer) => peer.nodeId === (nodeId ?? (join ? undefined : 1)))
+  const own = raft ?? advertisedRaft ?? listed ?? (join && { host: kafkaHost, port: RAFT_PORT })
+  if (own === undefined && peersGiven !== undefined) {
+    throw usage(
+      `${peersGiven.place}: this node has id ${nodeId ?? 1}, which is not in the list; ` +
+        `add it as ${nodeId ?? 1}@host:port, or give one of the listed ids with --node-id`,
+    )
+  }
+  if (own === undefined) {
+    const needless = secretFile ?? lostDirectory
+    if (needless === undefined) return undefined
+    throw usage(
+      `${needless.place}: applies only to a cluster; found one with --peers ${nodeId ?? 1}@host:port,…, ` +
+        'join one with --join host:port, or let other nodes join this one with --raft host:port',
+    )
+  }
+  return {
+    raft: { host: own.host, port: own.port },
+    ...(advertisedRaft && { advertisedRaft }),
+    ...(peers && { peers }),
+    ...(join && { join }),
+    secretFile: secretFile?.text,
+    lostDirectory: lostDirectory?.text,
+  }
+}
+
+export function parsePeers({ text, place }: Given): ClusterPeer[] {
+  return text
+    .split(',')
+    .map((part) => part.trim())
+    .map((part) => {
+      const match = /^(\d{1,10})@(.+)$/.exec(part)
+      if (match === null) {
+        throw usage(`${place}: "${part}" is not a valid peer; give a comma-separated list of id@host:port`)
+      }
+      return { nodeId: Number(match[1]), ...parseAddress(match[2] ?? '', place) }
+    })
+}

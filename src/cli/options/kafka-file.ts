@@ -1,0 +1,172 @@
+// Kafka's own server.properties as settings of this node: each line is taken, or translated, or named with the reason why it has no use
+// here. Only what would take away protection keeps the node from starting.
+
+import { findKafkaOnly } from '../../base/config/kafka-configs.ts'
+import { soundsLikeSecurity } from '../../base/config/kafka-security-configs.ts'
+import { listenerConfigName } from '../../base/config/listener-configs.ts'
+import { usage } from '../../base/failure.ts'
+import { editDistance } from '../../base/nearest.ts'
+import { looksLikeName } from '../../base/redaction.ts'
+import { isLenient, settleLenient } from './lenient-settings.ts'
+import { findSetting, settingByKey } from './options.ts'
+import type { Property } from './properties.ts'
+
+export interface KafkaFile {
+  /** By the name of the setting. */
+  readonly content: Readonly<Record<string, string>>
+  /** Follow the file's name. */
+  readonly notes: readonly string[]
+}
+
+/** A misspelt name is this close to a known one. */
+const TYPOS_MAX = 2
+const NO_SUCH_SETTING = 'neither Kafka 4.4 nor this node has such a setting'
+
+/** Fails (exit code 2) with what must not be left out. `name`: the file's. */
+export function fromKafka(properties: readonly Property[], name: string): KafkaFile {
+  const given = new Map(properties.map((one) => [one.name, one.text.trim()]))
+  const notes = new Notes()
+  const content = new Map<string, string>()
+  const controllers = listOf(given.get('controller.listener.names')?.toLowerCase())
+  for (const one of properties) {
+    const { name: key, line } = one
+    const text = one.text.trim()
+    const other = otherMeaning[key]
+    if (!looksLikeName(key)) {
+      // It may be a line of a password or a key that was meant to continue the line before.
+      notes.add(`line ${line}`, 'it is not name=value; a value continues only after a backslash')
+    } else if (properties.findLast((later) => later.name === key) !== one) {
+      notes.add(`${key} (line ${line})`, 'it is set again below, and the last value is used')
+    } else if (controllers.some((listener) => key.startsWith(`listener.name.${listener}.`))) {
+      notes.add(key, 'there is no controller listener; nodes authenticate with the cluster secret')
+    } else if (text === '') {
+      if (meansNone(key)) content.set(key, text)
+    } else if (Object.hasOwn(otherMeaning, key) && other !== undefined) notes.add(key, other)
+    else if (findSetting(key) !== undefined) content.set(key, text)
+    else leaveOut(key, text, name, notes)
+  }
+  for (const [key, why] of settleLenient(content)) notes.add(key, why)
+  translateNames(given, content)
+  translateListeners(given, content)
+  translateQuorum(given, content, name)
+  translateEncryption(given, content)
+  return { content: Object.fromEntries(content), notes: notes.texts() }
+}
+
+/** An empty value that does not stand for the default: it overrides the node's value for a listener, or enables no mechanism. */
+const meansNone = (key: string): boolean => key === 'sasl.enabled.mechanisms' || listenerConfigName(key) !== undefined
+
+/** Settings of both whose numbers can't be carried over. */
+const otherMeaning: Readonly<Record<string, string>> = {
+  'queued.max.requests': 'in Chronik this setting limits requests per connection, not per node',
+}
+
+/** What has the same reason is told together. */
+class Notes {
+  readonly #names = new Map<string, string[]>()
+
+  add(name: string, why: string): void {
+    this.#names.set(why, [...(this.#names.get(why) ?? []), name])
+  }
+
+  texts(): string[] {
+    return [...this.#names].map(([why, names]) => `${names.join(', ')}: ${why}`)
+  }
+}
+
+/** Translated below, or true of every node. */
+const spokenFor: ReadonlySet<string> = new Set([
+  'broker.id',
+  'log.dir',
+  'process.roles',
+  'controller.quorum.voters',
+  'controller.quorum.bootstrap.servers',
+  'controller.listener.names',
+  'inter.broker.listener.name',
+])
+
+function leaveOut(key: string, text: string, file: string, notes: Notes): void {
+  if (spokenFor.has(key)) return
+  const absent = findKafkaOnly(key)
+  if (absent !== undefined) {
+    const { only, harmless, why } = absent
+    if (only === undefined ? harmless?.test(text) === false : text !== only) {
+      // The value may hold passwords.
+      throw usage(`${file}: ${key} can not be enforced: ${why}. Remove that line to start the node`)
+    }
+    if (only === undefined) notes.add(key, why)
+    return
+  }
+  if (isLenient(key)) return notes.add(key, NO_SUCH_SETTING)
+  const meant = [...settingByKey.keys()].find((one) => editDistance(one, key) <= TYPOS_MAX)
+  if (meant !== undefined) {
+    throw usage(`${file}: ${key}: there is no such setting; did you mean ${meant}?`)
+  }
+  if (soundsLikeSecurity(key)) {
+    throw usage(
+      `${file}: ${key} looks like a security setting, and this node does not know it, so it would not be enforced; ` +
+        'correct the name (docs/configuration.md lists all), or remove the line',
+    )
+  }
+  notes.add(key, NO_SUCH_SETTING)
+}
+
+type Given = ReadonlyMap<string, string>
+
+function translateNames(given: Given, content: Map<string, string>): void {
+  const renamed = { 'broker.id': 'node.id', 'log.dir': 'log.dirs' }
+  for (const [old, name] of Object.entries(renamed)) {
+    const text = given.get(old)
+    if (text !== undefined && text !== '' && !content.has(name)) content.set(name, text)
+  }
+}
+
+const listOf = (text: string | undefined): string[] =>
+  (text ?? '')
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '')
+
+/** Controllers have no listeners here, and a listener without a host is on all addresses. */
+function translateListeners(given: Given, content: Map<string, string>): void {
+  const controllers = new Set(listOf(given.get('controller.listener.names')))
+  for (const key of ['listeners', 'advertised.listeners']) {
+    const clients = listOf(content.get(key)).filter((one) => !controllers.has(nameOf(one)))
+    if (clients.length === 0) content.delete(key)
+    else content.set(key, clients.map((one) => one.replace('://:', '://0.0.0.0:')).join(','))
+  }
+}
+
+const nameOf = (listener: string): string => listener.split('://')[0] ?? ''
+
+/** Where Kafka's brokers or controllers would talk to each other over TLS, these nodes must. */
+function translateEncryption(given: Given, content: Map<string, string>): void {
+  const protocols = new Map(
+    listOf(given.get('listener.security.protocol.map')?.toUpperCase()).map((pair) => {
+      const [listener = '', protocol = ''] = pair.split(':')
+      return [listener.trim(), protocol.trim()]
+    }),
+  )
+  const usesTls = [
+    ...listOf(given.get('security.inter.broker.protocol')?.toUpperCase()),
+    ...['inter.broker.listener.name', 'controller.listener.names']
+      .flatMap((key) => listOf(given.get(key)?.toUpperCase()))
+      .map((listener) => protocols.get(listener) ?? listener),
+  ].some((protocol) => protocol === 'SSL' || protocol === 'SASL_SSL')
+  const key = 'chronik.cluster.encryption'
+  if (usesTls && !content.has(key)) content.set(key, 'required')
+}
+
+/** The controllers of Kafka's file are the nodes of this cluster. One by itself needs no list. */
+function translateQuorum(given: Given, content: Map<string, string>, file: string): void {
+  if (content.has('peers')) return
+  const voters = listOf(given.get('controller.quorum.voters'))
+  if (voters.length > 1) content.set('peers', voters.join(','))
+  const servers = listOf(given.get('controller.quorum.bootstrap.servers'))
+  if (voters.length > 0 || servers.length < 2) return
+  const example = servers.map((server, i) => `${i + 1}@${server}`).join(',')
+  throw usage(
+    `${file}: controller.quorum.bootstrap.servers has no node ids; ` +
+      `add this line, with the id of each node, to the config file of every node: peers=${example}`,
+  )
+}

@@ -1,0 +1,112 @@
+// Listeners as people write them, `NAME://host:port` or `host:port`, and the addresses that a node advertises for them.
+
+import { isWildcard } from '../../base/hosts.ts'
+import { usage } from '../../base/failure.ts'
+import { type Address, splitAddress } from '../../base/given-values.ts'
+import {
+  SECURITY_PROTOCOLS,
+  type SecurityProtocol,
+  promisesSecurity,
+  securityProtocolOf,
+} from '../../security/security-protocol.ts'
+import { askForAddress } from '../start/container.ts'
+import type { Given } from './gather.ts'
+
+export interface Listener extends Address {
+  readonly name: string
+  /** Absent: PLAINTEXT. */
+  readonly securityProtocol?: SecurityProtocol
+  readonly advertisedHost?: string
+  /** Absent: the port that the listener got. */
+  readonly advertisedPort?: number
+}
+
+/** The name of a listener that was given without one. */
+export const DEFAULT_LISTENER = 'PLAINTEXT'
+
+/**
+ * The listeners from the texts of `listeners` and, where given, `advertised.listeners` and `listener.security.protocol.map`.
+ * `inContainer`: whoever reads what is wrong started a container. `hasSecuritySettings`: the node has TLS or SASL settings.
+ */
+export function parseListeners(
+  listeners: Given,
+  advertised: Given | undefined,
+  protocolMap?: Given,
+  inContainer = false,
+  hasSecuritySettings = false,
+): Listener[] {
+  const bound = parseNamed(listeners)
+  const protocols = parseProtocols(protocolMap)
+  checkMapped([...bound.keys()], protocols, hasSecuritySettings)
+  const told = advertised === undefined ? new Map<string, Partial<Address>>() : parseNamed(advertised)
+  for (const name of told.keys()) {
+    if (bound.has(name)) continue
+    throw usage(`${advertised?.place}: there is no listener ${name}; the listeners are ${[...bound.keys()].join(', ')}`)
+  }
+  return [...bound].map(([name, { host, port }]) => {
+    if (port === undefined) throw usage(`${listeners.place}: listener ${name} has no port`)
+    const advertisement = told.get(name)
+    if (isWildcard(advertisement?.host ?? host)) {
+      if (inContainer) throw usage(askForAddress({ name, port }))
+      throw usage(
+        `listener ${name} is bound to ${host}, which clients cannot connect to: ` +
+          `set an advertised address with --advertised-kafka ${name}://host:port`,
+      )
+    }
+    // One that is called like a protocol speaks it.
+    const securityProtocol = protocols.get(name) ?? securityProtocolOf(name) ?? 'PLAINTEXT'
+    return {
+      name,
+      ...(securityProtocol === 'PLAINTEXT' && !promisesSecurity(name) ? {} : { securityProtocol }),
+      host,
+      port,
+      ...(advertisement?.host === undefined ? {} : { advertisedHost: advertisement.host }),
+      ...(advertisement?.port === undefined ? {} : { advertisedPort: advertisement.port }),
+    }
+  })
+}
+
+/** A name of one's own means PLAINTEXT only on a node where nothing suggests that its line in the map was forgotten. */
+function checkMapped(
+  names: readonly string[],
+  protocols: ReadonlyMap<string, SecurityProtocol>,
+  hasSecuritySettings: boolean,
+): void {
+  const unmapped = names.find((name) => !protocols.has(name) && !securityProtocolOf(name))
+  if (unmapped === undefined) return
+  const soundsSecure = names.some((name) => /SSL|TLS|SASL|SECUR|SCRAM|OAUTH/.test(name.replace(/(IN|UN)SECUR/, '')))
+  if (!hasSecuritySettings && protocols.size === 0 && !soundsSecure) return
+  throw usage(
+    `listener ${unmapped} has no security protocol; add ${unmapped}:PROTOCOL to listener.security.protocol.map, ` +
+      `with one of ${SECURITY_PROTOCOLS.join(', ')}`,
+  )
+}
+
+/** Kafka's own file also says it of controllers, which are no listeners here. */
+function parseProtocols(given: Given | undefined): ReadonlyMap<string, SecurityProtocol> {
+  const pairs = (given?.text ?? '').split(',').filter((pair) => pair.trim() !== '')
+  return new Map(
+    pairs.map((pair) => {
+      const [name = '', text = ''] = pair.split(':')
+      const protocol = securityProtocolOf(text)
+      if (protocol !== undefined) return [name.trim().toUpperCase(), protocol]
+      throw usage(
+        `${given?.place}: "${pair.trim()}" names no protocol; write NAME:PROTOCOL with ${SECURITY_PROTOCOLS.join(', ')}`,
+      )
+    }),
+  )
+}
+
+function parseNamed({ text, place }: Given): Map<string, { host: string; port: number | undefined }> {
+  const found = new Map<string, { host: string; port: number | undefined }>()
+  for (const part of text.split(',').map((item) => item.trim())) {
+    const match = /^(?:([^:/]*):\/\/)?(.*)$/.exec(part)
+    const name = (match?.[1] ?? DEFAULT_LISTENER).toUpperCase()
+    if (!/^[A-Z][A-Z0-9_-]*$/.test(name)) throw usage(`${place}: "${name}" is not a valid listener name`)
+    if (found.has(name)) {
+      throw usage(`${place}: two listeners are named ${name}; give each a name, NAME://host:port`)
+    }
+    found.set(name, splitAddress(match?.[2] ?? '', place))
+  }
+  return found
+}

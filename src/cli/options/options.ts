@@ -1,0 +1,257 @@
+// The one table of what a node can be told at its start: every broker config under Kafka's name, and a few settings of the
+// process itself. The configuration file, the environment, the flags, the help and docs/configuration.md all come from it.
+
+import { allBrokerConfigs } from '../../base/config/broker-configs.ts'
+import { listenerConfigName } from '../../base/config/listener-configs.ts'
+import {
+  type AnyConfigDefinition,
+  type ConfigTable,
+  enumConfig,
+  intConfig,
+  listConfig,
+  stringConfig,
+} from '../../base/config/definition.ts'
+
+export interface Setting {
+  /** Its name in the file and for `--set`: Kafka's, where Kafka has it. */
+  readonly key: string
+  /** Its environment variable. */
+  readonly environment: string
+  readonly flag: SettingFlag | undefined
+  readonly definition: AnyConfigDefinition
+}
+
+export interface SettingFlag {
+  /** With the two dashes. */
+  readonly name: string
+  /** What stands for its value in the help. */
+  readonly value: string
+  /** Given several times, the values form a list. */
+  readonly repeatable: boolean
+  readonly help: string
+}
+
+export const HTTP_OFF = 'off'
+
+/** Settings of the process, beside the broker configs. */
+export const processSettings = {
+  http: stringConfig({
+    default: '127.0.0.1:6092',
+    importance: 'high',
+    documentation: `The HTTP address (host:port) that serves /livez, /readyz, /metrics and /api/v1; ${HTTP_OFF} disables HTTP.`,
+  }),
+  'http.api': enumConfig({
+    default: 'loopback',
+    values: ['loopback', 'all'],
+    documentation:
+      'Who may use the HTTP API (/api/v1), which can read and change everything: callers on the same machine (loopback), ' +
+      'or anyone who can reach the port (all).',
+  }),
+  'http.encryption': enumConfig({
+    default: 'offered',
+    values: ['offered', 'required'],
+    documentation:
+      'With offered, the HTTP port accepts plain HTTP, and also HTTPS if ssl.keystore.location is set. With required, the ' +
+      'HTTP port accepts only HTTPS. TLS settings for the HTTP port alone are named listener.name.http.ssl.…',
+  }),
+  'http.metrics': enumConfig({
+    default: 'all',
+    values: ['all', 'rights'],
+    documentation:
+      'Who may read /metrics. With all, anyone who can reach the HTTP port may read the metrics. With rights, only callers ' +
+      'with the Describe permission on the cluster may read the metrics.',
+  }),
+  'http.token.file': stringConfig({
+    default: '',
+    documentation:
+      'A file with a bearer token that callers of /api/v1 must send, unless they authenticate as a user. If no file is ' +
+      'set, the HTTP API has no bearer token.',
+  }),
+  'first.user.file': stringConfig({
+    default: '',
+    documentation:
+      'A file with the name and the password of the first user, as name:password. The first user is created once, in a ' +
+      'cluster that has never had a user. If the first user is deleted, it is not created again.',
+  }),
+  'chaos.reports.dir': stringConfig({
+    default: '',
+    documentation:
+      'The directory from which the web console reads the reports of `chronik chaos`, with one subdirectory for each run. ' +
+      'If no directory is set, the console shows no reports.',
+  }),
+  raft: stringConfig({
+    default: '',
+    importance: 'high',
+    documentation:
+      'The address (host:port) on which this node listens for the other nodes. The default is its advertised Raft address. A ' +
+      'standalone node that is started with this setting can be joined. The node waits up to a minute for a host name to ' +
+      'resolve to this machine.',
+  }),
+  'advertised.raft': stringConfig({
+    default: '',
+    documentation:
+      'The address (host:port) at which the other nodes reach this node. The default is its entry in peers, or else raft. ' +
+      "If join is set and neither is, it is port 9192 on the node's first advertised Kafka host.",
+  }),
+  join: listConfig({
+    default: [],
+    importance: 'high',
+    documentation:
+      'The Raft addresses (host:port) of one or more members of a running cluster. A node with an empty data directory joins ' +
+      'that cluster, which assigns its id unless node.id is set. Afterwards the node restarts without these members.',
+  }),
+  peers: listConfig({
+    default: [],
+    importance: 'high',
+    documentation:
+      'The nodes that found the cluster, as id@host:port, including this one; use the same list on each of them, and keep it ' +
+      'when nodes join or leave. With join, a node that is not listed joins instead. A host name is resolved for each connection.',
+  }),
+  'cluster.secret.file': stringConfig({
+    default: '',
+    importance: 'high',
+    documentation:
+      'A file that holds the secret that all nodes of the cluster share. The cluster secret is required unless all nodes ' +
+      'run on this machine.',
+  }),
+  'lost.directory': stringConfig({
+    default: '',
+    documentation:
+      "The id of a permanently lost data directory of this node, as given in the startup error; the node's empty data " +
+      'directory then replaces the lost one. The setting accepts a comma-separated list of ids, so that all nodes can use ' +
+      'the same value.',
+  }),
+  shards: stringConfig({
+    default: '1',
+    importance: 'high',
+    documentation:
+      'The number of nodes that run on this machine under one supervisor, or auto for one per core. Each shard uses the ' +
+      'Kafka and Raft ports after those of the shard before it.',
+  }),
+  'port.base': intConfig({
+    default: 0,
+    min: 0,
+    max: 65_000,
+    documentation:
+      'The port of the Kafka listener if listeners is not set; HTTP uses the next port if http is not set. With 0, the ' +
+      'Kafka port is 9092 and the HTTP port is 6092.',
+  }),
+  'logging.level': enumConfig({
+    default: 'info',
+    values: ['debug', 'info', 'warn', 'error'],
+    documentation: 'The minimum level of messages that are logged.',
+  }),
+  'logging.format': enumConfig({
+    default: 'text',
+    values: ['text', 'json'],
+    documentation: 'The log format: text for people, or JSON for machines.',
+  }),
+} satisfies ConfigTable
+
+const flags: Readonly<Record<string, SettingFlag>> = {
+  'node.id': one('--node-id', '<id>', 'id of this node; with --join, the cluster assigns one'),
+  'log.dirs': one('--data-dir', '<path>', 'directory that holds all data of the node'),
+  listeners: many(
+    '--kafka',
+    '<[name://]host:port>',
+    'listener for Kafka clients; repeat with different names for several',
+  ),
+  'advertised.listeners': many(
+    '--advertised-kafka',
+    '<[name://]host[:port]>',
+    'advertised address of a listener, by listener name',
+  ),
+  http: one(
+    '--http',
+    '<host:port>',
+    `address of the HTTP API (health checks, "chronik cluster" commands), or ${HTTP_OFF}`,
+  ),
+  raft: one('--raft', '<host:port>', 'address on which this node listens for the other nodes (Raft)'),
+  'advertised.raft': one('--advertised-raft', '<host:port>', 'address at which the other nodes reach this node'),
+  peers: one('--peers', '<id@host:port,...>', 'the nodes that found a new cluster, including this one'),
+  join: one('--join', '<host:port,...>', 'join a running cluster through the Raft address of any member'),
+  'cluster.secret.file': one(
+    '--cluster-secret-file',
+    '<path>',
+    'file with the secret that all nodes of the cluster share',
+  ),
+  'first.user.file': one(
+    '--first-user-file',
+    '<path>',
+    'file with name:password of the first SASL user; ignored once a user has been created',
+  ),
+  'lost.directory': one(
+    '--lost-directory',
+    '<id>',
+    "replace a permanently lost data directory with this node's empty one; takes the directory id from the node's error message",
+  ),
+  shards: one(
+    '--shards',
+    '<count|auto>',
+    'run this many nodes on consecutive ports, to use several cores; auto: one per core',
+  ),
+  'broker.rack': one('--rack', '<name>', 'rack (failure domain) of this node'),
+  'port.base': one('--port-base', '<port>', 'use this port for Kafka and the next port for HTTP'),
+  'logging.level': one('--log-level', '<level>', 'minimum log level'),
+  'logging.format': one('--log-format', '<format>', 'text or json'),
+}
+
+export const settings: readonly Setting[] = Object.entries({ ...processSettings, ...allBrokerConfigs }).map(
+  ([key, definition]) => {
+    const flag = flags[key]
+    return { key, definition, flag, environment: environmentName(flag?.name.slice(2) ?? key) }
+  },
+)
+
+export const settingByKey: ReadonlyMap<string, Setting> = new Map(settings.map((setting) => [setting.key, setting]))
+
+/** Also of one listener alone: `listener.name.lan.ssl.client.auth`. */
+export function findSetting(key: string): Setting | undefined {
+  const ofListener = listenerConfigName(key)
+  if (ofListener === undefined) return settingByKey.get(key)
+  const common = settingByKey.get(ofListener.config)
+  return common && { ...common, key, flag: undefined, environment: environmentName(key) }
+}
+
+const MECHANISM_ENDING = /^(.+)_(plain|scram_sha_256|scram_sha_512|oauthbearer)$/
+
+/** As `findSetting`. What stands for a listener there has no dots, nor a minus. */
+export function findSettingByEnvironment(name: string): Setting | undefined {
+  const own = settingByEnvironment.get(name)
+  if (own !== undefined || !name.startsWith(LISTENER_ENVIRONMENT)) return own
+  const rest = name.slice(LISTENER_ENVIRONMENT.length)
+  for (const { key, environment } of settings) {
+    const ending = environment.slice(ENVIRONMENT_PREFIX.length - 1)
+    if (!rest.endsWith(ending)) continue
+    const scope = rest.slice(0, -ending.length).toLowerCase()
+    const [, listener, mechanism = ''] = MECHANISM_ENDING.exec(scope) ?? []
+    const found =
+      (listener && findSetting(`listener.name.${listener}.${mechanism.replaceAll('_', '-')}.${key}`)) ||
+      (scope && findSetting(`listener.name.${scope}.${key}`))
+    if (found) return found
+  }
+  return undefined
+}
+
+export const settingByEnvironment: ReadonlyMap<string, Setting> = new Map(
+  settings.map((setting) => [setting.environment, setting]),
+)
+
+export const ENVIRONMENT_PREFIX = 'CHRONIK_'
+const LISTENER_ENVIRONMENT = 'CHRONIK_LISTENER_NAME_'
+/** The path of the configuration file. */
+export const CONFIG_ENVIRONMENT = 'CHRONIK_CONFIG'
+
+/** `log.retention.ms` is CHRONIK_LOG_RETENTION_MS; our own `chronik.tail.cache.bytes` CHRONIK_TAIL_CACHE_BYTES. */
+export function environmentName(key: string): string {
+  const words = key.replace(/^chronik\./, '').replaceAll(/[.-]/g, '_')
+  return `CHRONIK_${words.toUpperCase()}`
+}
+
+function one(name: string, value: string, help: string): SettingFlag {
+  return { name, value, help, repeatable: false }
+}
+
+function many(name: string, value: string, help: string): SettingFlag {
+  return { name, value, help, repeatable: true }
+}

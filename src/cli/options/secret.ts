@@ -1,0 +1,85 @@
+// Secrets in files: read, and what to do where that fails.
+
+import { DiskError } from '../../env/disk.ts'
+import { shellWord } from '../terminal/shell-words.ts'
+import { Failure } from '../../base/failure.ts'
+
+/** Fails with DiskError. */
+export type SecretReader = (path: string) => Promise<{ readonly text: string; readonly worldReadable: boolean }>
+
+export interface SecretWorld {
+  readonly readSecret: SecretReader
+  /** For the person at the terminal. */
+  readonly say: (text: string) => void
+  readonly absolute: (path: string) => string
+}
+
+export interface SecretKind {
+  readonly name: string
+  /** What else there is to do with a new one. */
+  readonly where: string
+  /** What prints a new one, where that is more than random characters. */
+  readonly content?: string
+}
+
+export const CLUSTER_SECRET: SecretKind = { name: 'cluster secret', where: 'copy it to every node' }
+
+export const HTTP_TOKEN: SecretKind = {
+  name: 'HTTP token',
+  where: 'give it to every node and to the callers of the HTTP API',
+}
+
+export const USER_PASSWORD: SecretKind = { name: 'password', where: 'give it to that user' }
+
+export const BACKUP_KEY: SecretKind = {
+  name: 'backup key',
+  where: 'keep a copy apart from both the cluster and the backup',
+}
+
+const FIRST_USER: SecretKind = {
+  name: 'first user',
+  where: 'give the password to the administrator of the cluster',
+  content: 'echo "admin:$(head -c 24 /dev/urandom | base64)"',
+}
+
+const making = (path: string, { content = 'head -c 32 /dev/urandom | base64' }: SecretKind) =>
+  `${content} > ${shellWord(path)}`
+
+/** Fails (Failure) with what is wrong; says what is doubtful. */
+export async function readSecret(given: string, kind: SecretKind, world: SecretWorld): Promise<string> {
+  const path = world.absolute(given)
+  const { text, worldReadable } = await world.readSecret(path).catch((error: unknown) => {
+    if (!(error instanceof DiskError)) throw error
+    throw new Failure(unreadable(error, path, kind), { cause: error })
+  })
+  if (worldReadable) {
+    world.say(`warning: every user of this machine can read the ${kind.name}; chmod 600 ${shellWord(path)}`)
+  }
+  const secret = text.trim()
+  if (secret !== '') return secret
+  throw new Failure(`the ${kind.name} file ${path} is empty; make one with: ${making(path, kind)}`)
+}
+
+/** The name and the password in a file, as `name:password`. Fails as `readSecret`. */
+export async function readUser(
+  given: string,
+  world: SecretWorld,
+): Promise<{ readonly name: string; readonly password: string }> {
+  const text = await readSecret(given, FIRST_USER, world)
+  const at = text.indexOf(':')
+  const [name, password] = [text.slice(0, at), text.slice(at + 1)]
+  if (at > 0 && password !== '' && !text.includes('\n')) return { name, password }
+  throw new Failure(`${world.absolute(given)} must contain one line, name:password`)
+}
+
+function unreadable(error: DiskError, path: string, kind: SecretKind): string {
+  const { name, where } = kind
+  switch (error.code) {
+    case 'ENOENT':
+      return `there is no ${name} file ${path}; make one with: ${making(path, kind)}, and ${where}`
+    case 'EACCES':
+      return `this user may not read the ${name} file ${path}; change its owner or mode`
+    default:
+      return `can't read the ${name} file: ${error.message}`
+  }
+}

@@ -1,0 +1,44 @@
+// Security settings with which a node can run, but which are probably mistakes.
+
+import { superusersIn } from '../../base/config/superusers.ts'
+import { DiskError } from '../../env/disk.ts'
+import type { SecretReader } from './secret.ts'
+import { shellWord } from '../terminal/shell-words.ts'
+
+const KEY_FILE_CONFIG = /(?:^|\.)ssl\.(?:keystore|key)\.location$/
+const UNENCRYPTED_KEY = /-----BEGIN (?:RSA |EC )?PRIVATE KEY-----(?!\s*Proc-Type)/
+
+/** Paths in `config` are absolute. */
+export async function securityWarnings(
+  config: Readonly<Record<string, string | undefined>>,
+  read: SecretReader,
+): Promise<string[]> {
+  const warnings: string[] = []
+  const superusers = superusersIn(config['super.users'] ?? '')
+  if (superusers.length > 0 && !config['authorizer.class.name']) {
+    warnings.push(
+      'super.users is set, but authorizer.class.name is not: ACLs are off, and every client may do everything',
+    )
+  }
+  for (const principal of superusers.filter((one) => /[,\s](?:User|Token):/.test(one))) {
+    warnings.push(`super.users: "${principal}" is one principal; separate principals with ;`)
+  }
+  const keyFiles = Object.entries(config).flatMap(([name, path]) => (path && KEY_FILE_CONFIG.test(name) ? [path] : []))
+  for (const path of new Set(keyFiles)) {
+    if (await exposesKey(path, read)) {
+      warnings.push(`every user of this machine can read the private key; chmod 600 ${shellWord(path)}`)
+    }
+  }
+  return warnings
+}
+
+async function exposesKey(path: string, read: SecretReader): Promise<boolean> {
+  try {
+    const { text, worldReadable } = await read(path)
+    return worldReadable && UNENCRYPTED_KEY.test(text)
+  } catch (error) {
+    // The node reports a keystore that it can't read, with the listener that needs it.
+    if (error instanceof DiskError) return false
+    throw error
+  }
+}

@@ -1,0 +1,134 @@
+// From what was set to what a node starts with.
+
+import { startConfigDefinition } from '../../base/config/listener-configs.ts'
+import { MEMBERS_MAX } from '../../controller/members/member-image.ts'
+import type { LogLevel } from '../../env/env.ts'
+import type { ClusterOptions } from '../../server/cluster-options.ts'
+import type { ChronikOptions } from '../../server/options.ts'
+import { usage } from '../../base/failure.ts'
+import type { Gathered, Given } from './gather.ts'
+import { type Address, parseAddress } from '../../base/given-values.ts'
+import { type Listener, parseListeners } from './listeners.ts'
+import { parseCluster } from './cluster.ts'
+import { HTTP_OFF, settingByKey } from './options.ts'
+
+export interface StartOptions {
+  /** Undefined: the node finds its id in its data directory or its options, or the cluster assigns one. */
+  readonly nodeId: number | undefined
+  /** As given; relative to the working directory unless absolute. */
+  readonly dataDir: string
+  readonly listeners: readonly Listener[]
+  readonly http: Address | undefined
+  readonly httpApi: 'loopback' | 'all'
+  readonly httpEncryption: 'offered' | 'required'
+  readonly httpMetrics: 'all' | 'rights'
+  /** As given; relative to the working directory unless absolute. */
+  readonly httpTokenFile: string | undefined
+  /** As given; relative to the working directory unless absolute. */
+  readonly firstUserFile: string | undefined
+  /** As given; relative to the working directory unless absolute. */
+  readonly chaosReportsDir: string | undefined
+  readonly cluster: StartCluster | undefined
+  readonly rack: string | undefined
+  /** Absent: one. */
+  readonly shards?: number | 'auto'
+  /** Broker configs that were set, by Kafka's name, but for those that the fields above hold. */
+  readonly config: Readonly<Record<string, string>>
+  readonly log: { readonly level: LogLevel; readonly json: boolean }
+}
+
+/** As ClusterOptions, but for the secret, which is read from its file. */
+export interface StartCluster extends Omit<ClusterOptions, 'secret' | 'lostDirectory'> {
+  /** As given; relative to the working directory unless absolute. */
+  readonly secretFile: string | undefined
+  /** See ClusterOptions. */
+  readonly lostDirectory: string | undefined
+}
+
+/** What a node is started with, once the secret is read. */
+export type NodeOptions = Omit<StartOptions, 'cluster' | 'httpTokenFile' | 'firstUserFile'> & {
+  readonly httpToken: string | undefined
+  readonly firstUser: ChronikOptions['firstUser']
+  readonly cluster: ClusterOptions | undefined
+  readonly machine?: string
+}
+
+export function chronikOptions({ log: _log, shards: _shards, ...options }: NodeOptions): ChronikOptions {
+  const { http, httpToken, firstUser, chaosReportsDir, cluster, rack, nodeId, ...rest } = options
+  return {
+    ...rest,
+    ...(nodeId === undefined ? {} : { nodeId }),
+    ...(http === undefined ? {} : { http }),
+    ...(httpToken === undefined ? {} : { httpToken }),
+    ...(firstUser === undefined ? {} : { firstUser }),
+    ...(chaosReportsDir === undefined ? {} : { chaosReportsDir }),
+    ...(cluster === undefined ? {} : { cluster }),
+    ...(rack === undefined ? {} : { rack }),
+  }
+}
+
+const heldElsewhere = [
+  'node.id',
+  'log.dirs',
+  'listeners',
+  'advertised.listeners',
+  'listener.security.protocol.map',
+  'broker.rack',
+]
+
+/** `inContainer`: see `parseListeners`. */
+export function startOptions(gathered: Gathered, inContainer = false): StartOptions {
+  const of = (key: string): Given => gathered.get(key) ?? defaultOf(key)
+  const portBase = Number(of('port.base').text)
+  const based = (key: string, port: number): Given =>
+    gathered.has(key) || portBase === 0 ? of(key) : { text: `127.0.0.1:${port}`, place: of('port.base').place }
+  const http = based('http', portBase + 1)
+  const dataDir = of('log.dirs')
+  if (dataDir.text === '') throw usage(`${dataDir.place}: the path is empty`)
+  const configs = [...gathered]
+    .filter(([key]) => startConfigDefinition(key) !== undefined && !heldElsewhere.includes(key))
+    .map(([key, { text }]) => [key, text])
+  const listeners = parseListeners(
+    based('listeners', portBase),
+    gathered.get('advertised.listeners'),
+    gathered.get('listener.security.protocol.map'),
+    inContainer,
+    [...gathered.keys()].some(isListenerSecurity),
+  )
+  const givenId = gathered.has('node.id') ? Number(of('node.id').text) : undefined
+  const kafkaHost = listeners[0]?.advertisedHost ?? listeners[0]?.host ?? '127.0.0.1'
+  const cluster = parseCluster({ nodeId: givenId, kafkaHost }, gathered)
+  return {
+    nodeId: cluster === undefined ? Number(of('node.id').text) : givenId,
+    dataDir: dataDir.text,
+    listeners,
+    http: http.text === HTTP_OFF ? undefined : parseAddress(http.text, http.place),
+    httpApi: of('http.api').text === 'all' ? 'all' : 'loopback',
+    httpEncryption: of('http.encryption').text === 'required' ? 'required' : 'offered',
+    httpMetrics: of('http.metrics').text === 'rights' ? 'rights' : 'all',
+    chaosReportsDir: of('chaos.reports.dir').text === '' ? undefined : of('chaos.reports.dir').text,
+    httpTokenFile: of('http.token.file').text === '' ? undefined : of('http.token.file').text,
+    firstUserFile: of('first.user.file').text === '' ? undefined : of('first.user.file').text,
+    cluster,
+    ...(gathered.has('shards') ? { shards: parseShards(of('shards')) } : {}),
+    rack: of('broker.rack').text === '' ? undefined : of('broker.rack').text,
+    config: Object.fromEntries(configs) as Record<string, string>,
+    log: { level: of('logging.level').text as LogLevel, json: of('logging.format').text === 'json' },
+  }
+}
+
+function parseShards({ text, place }: Given): number | 'auto' {
+  if (text === 'auto') return text
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= MEMBERS_MAX) return Number(text)
+  throw usage(`${place}: give a number from 1 to ${MEMBERS_MAX}, or auto`)
+}
+
+/** Of Kafka listeners; the HTTP port has TLS settings of its own. */
+const isListenerSecurity = (key: string): boolean =>
+  /(^|\.)(ssl|sasl)\./.test(key) && !key.startsWith('listener.name.http.')
+
+function defaultOf(key: string): Given {
+  const setting = settingByKey.get(key)
+  if (setting === undefined) throw new Error(`${key} is no setting`)
+  return { text: setting.definition.defaultText, place: `the default of ${key}` }
+}

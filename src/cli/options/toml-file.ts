@@ -1,0 +1,78 @@
+// TOML as people write it: read from the disk, and what is wrong in it named with its line and what to write.
+
+import { DiskError, type Disk } from '../../env/disk.ts'
+import { Failure, usage } from '../../base/failure.ts'
+import { looksLikeName, shownValue } from '../../base/redaction.ts'
+import { findSetting } from './options.ts'
+import { withWholeNames } from './toml-names.ts'
+
+const BYTES_MAX = 1024 * 1024
+/** How the parser begins to say that a name stands there twice, or begins others. */
+const REPEATED = 'trying to redefine'
+
+/** Fails with what is wrong in `text`, and where. */
+export async function tomlIn(path: string, text: string): Promise<unknown> {
+  const { parse, TomlError } = await import('smol-toml')
+  try {
+    return parse(text)
+  } catch (error) {
+    if (!(error instanceof TomlError)) throw error
+    const whole = withWholeNames(text)
+    let last = error
+    if (whole !== undefined) {
+      try {
+        return parse(whole)
+      } catch (other) {
+        if (!(other instanceof TomlError)) throw other
+        // Where only the names were in each other's way, the second try got further, and says what is wrong.
+        if (isRepeated(error) && (other.line > error.line || !isRepeated(other))) last = other
+      }
+    }
+    const line = text.split('\n')[last.line - 1] ?? ''
+    throw usage(`${path}:${last.line}:${last.column}: ${why(firstLine(last.message), line)}`)
+  }
+}
+
+const isRepeated = ({ message }: Error): boolean => firstLine(message).startsWith(REPEATED)
+
+/** The parser's words, and what to write where that can be told from the line. */
+function why(message: string, line: string): string {
+  const [, name = '', value = ''] = /^\s*([^=#]+?)\s*=\s*(.*?)\s*$/.exec(line) ?? []
+  const key = looksLikeName(name) ? name : 'name'
+  if (message.startsWith(REPEATED)) return `${key === name ? key : 'this name'} is given twice`
+  // Under a name that is not known, or is only the end of one, a value may be a password.
+  const isSecret = (findSetting(name)?.definition.type ?? 'password') === 'password'
+  const shown = isSecret ? 'the value' : shownValue(value)
+  const bare = isSecret ? '…' : shown.replaceAll(/^["'“”„‘’]+|["'“”„‘’]+$/g, '')
+  if (message === 'invalid value' && value !== '' && bare !== '') {
+    return `${shown} is not valid TOML; put text in straight quotes: ${key} = '${bare}'`
+  }
+  if (message === 'unrecognised escape sequence') {
+    return `a backslash begins an escape in double quotes; use single quotes: ${key} = '${bare}'`
+  }
+  if (message === 'illegal leading zero') return `${shown}: write the number without a leading zero`
+  return message
+}
+
+/** Of a configuration file, which is small. */
+export async function readBytes(path: string, disk: Disk): Promise<Uint8Array> {
+  try {
+    const file = await disk.open(path, 'read')
+    try {
+      const bytes = await file.size()
+      if (bytes > BYTES_MAX) throw usage(`${path}: too large for a configuration file (${bytes} bytes)`)
+      const content = new Uint8Array(bytes)
+      return content.subarray(0, await file.read(content, 0))
+    } finally {
+      await file.close()
+    }
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    if (error.code === 'ENOENT') throw usage(`${path}: there is no such file`)
+    throw new Failure(`can't read the configuration file: ${error.message}`, { cause: error })
+  }
+}
+
+function firstLine(text: string): string {
+  return (text.split('\n')[0] ?? '').replace(/^Invalid TOML document: /, '')
+}

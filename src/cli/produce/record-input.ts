@@ -1,0 +1,217 @@
+// What `produce` reads, as records. Plain lines are bytes and stay as they are; JSON, and lines that are to be trimmed, are text, as
+// people, Windows and spreadsheets save it.
+
+import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
+import { Failure } from '../../base/failure.ts'
+import { type JsonText, JsonValues } from './json-values.ts'
+import { linesOf } from './lines.ts'
+import type { RecordPart } from '../../schemas/records/decoder.ts'
+import { type InputRecord, recordFromJson, withFormats, withLine } from '../record-text.ts'
+import { type Remark, type TableFormat, TableRecords } from './table-records.ts'
+import { converted, notText, TextConverter, textFrom } from '../text-encoding.ts'
+
+export interface InputFormat extends TableFormat {
+  /** What text is: JSON objects, one a line, or a spreadsheet's table; undefined: plain lines. */
+  readonly kind: 'json' | 'csv' | undefined
+  /** Stands between key and value of a plain line; undefined: there is no key. */
+  readonly keySeparator: string | undefined
+  /** Plain lines are text: white space around it does not count, nor do blank lines. */
+  readonly trim: boolean
+  /** Of what is text; undefined: UTF-8, or UTF-16 where it begins so. */
+  readonly encoding: string | undefined
+  readonly encoder?: InputEncoder
+  /** Sees each record before it is sent. */
+  readonly inspect?: (record: ProducerRecord) => void
+}
+
+export interface InputEncoder {
+  readonly parts: readonly RecordPart[]
+  /** Throws Failure for a record that does not fit, after yielding those before it. */
+  encode(records: readonly InputRecord[]): AsyncIterable<readonly InputRecord[]>
+}
+
+const CARRIAGE_RETURN = 13
+
+/** Turns lines into records. */
+interface LineReader {
+  /** The records that are whole with this line, which comes without its line feed. Throws Failure. */
+  take(bytes: Uint8Array): readonly ProducerRecord[]
+  /** Those that were held back. Throws Failure. */
+  end(): readonly ProducerRecord[]
+}
+
+/**
+ * The records of `input`, many together. Throws Failure, which names the line. `remark` is told, once each, what is taken
+ * as it stands though it may not be meant so.
+ */
+export async function* inputRecords(
+  input: AsyncIterable<Uint8Array>,
+  format: InputFormat,
+  about: { readonly isCut?: () => boolean; readonly remark?: Remark } = {},
+): AsyncGenerator<readonly ProducerRecord[]> {
+  for await (const records of parsedRecords(input, format, about)) {
+    if (format.encoder === undefined) yield records
+    else yield* format.encoder.encode(records)
+  }
+}
+
+async function* parsedRecords(
+  input: AsyncIterable<Uint8Array>,
+  format: InputFormat,
+  about: { readonly isCut?: () => boolean; readonly remark?: Remark },
+): AsyncGenerator<readonly InputRecord[]> {
+  const { isCut, remark = () => undefined } = about
+  const isPlain = format.kind === undefined && !format.trim
+  const converter = new TextConverter(format.encoding)
+  const reader: LineReader = isPlain ? new PlainLines(format, remark) : new TextLines(format, converter, remark)
+  for await (const lines of linesOf(isPlain ? input : converted(input, converter), isCut)) {
+    const records: ProducerRecord[] = []
+    try {
+      // One by one, since a line may be a list of a million objects.
+      for (const line of lines) for (const record of reader.take(line)) records.push(record)
+    } finally {
+      // Also where a line is wrong: what was before it counts.
+      yield records
+    }
+  }
+  // Of input that is cut, the last row may be the beginning of one.
+  if (isCut?.() !== true) yield reader.end()
+}
+
+/** Whether every input makes records; else one that can be read twice is looked through first. */
+export function takesAnything({ kind, keySeparator, trim }: InputFormat): boolean {
+  return kind === undefined && !trim && keySeparator === undefined
+}
+
+class PlainLines implements LineReader {
+  readonly #format: InputFormat
+  readonly #remark: Remark
+  #line = 0
+  #remarked = false
+
+  constructor(format: InputFormat, remark: Remark) {
+    this.#format = format
+    this.#remark = remark
+  }
+
+  take(bytes: Uint8Array): readonly ProducerRecord[] {
+    this.#line++
+    if (!this.#remarked) this.#look(bytes)
+    return [withFormats(recordFromBytes(bytes, this.#line, this.#format), this.#line, this.#format)]
+  }
+
+  end(): readonly ProducerRecord[] {
+    return []
+  }
+
+  #look(bytes: Uint8Array): void {
+    const mark = this.#line === 1 ? markOf(bytes) : undefined
+    const end = bytes.at(-1) === CARRIAGE_RETURN ? 'ends with a carriage return' : undefined
+    const seen = mark ?? end
+    if (seen === undefined) return
+    this.#remarked = true
+    this.#remark(`line ${this.#line} ${seen}, which is sent unchanged; use --trim to read lines as text`)
+  }
+}
+
+function markOf([first, second, third]: Uint8Array): string | undefined {
+  if (first === 0xef && second === 0xbb && third === 0xbf) return 'begins with a byte order mark'
+  const isUtf16 = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff)
+  return isUtf16 ? 'begins with a UTF-16 byte order mark' : undefined
+}
+
+class TextLines implements LineReader {
+  readonly #format: InputFormat
+  readonly #converter: TextConverter
+  readonly #table: TableRecords | undefined
+  readonly #remark: Remark
+  readonly #json = new JsonValues()
+  #line = 0
+  readonly #remarked = new Set<string>()
+
+  constructor(format: InputFormat, converter: TextConverter, remark: Remark) {
+    this.#format = format
+    this.#converter = converter
+    this.#remark = remark
+    this.#table = format.kind === 'csv' ? new TableRecords(format, remark) : undefined
+  }
+
+  end(): readonly ProducerRecord[] {
+    this.#json.end()
+    return this.#table?.end() ?? []
+  }
+
+  take(bytes: Uint8Array): readonly ProducerRecord[] {
+    const text = textFrom(bytes)
+    if (text === undefined) {
+      throw new Failure(`line ${this.#line + 1}: ${notText(bytes, this.#converter.encoding)}`)
+    }
+    // Some programs end lines with a carriage return alone.
+    if (bytes.includes(CARRIAGE_RETURN)) {
+      const lines = text.replace(/\r+$/, '').split('\r')
+      return lines.flatMap((one) => this.#takeLine(one))
+    }
+    return this.#takeLine(text)
+  }
+
+  #fromJson({ text, line }: JsonText): ProducerRecord {
+    const record = withLine(recordFromJson(text, line, this.#format), line, this.#format)
+    const { timestampMs = 0, partition } = record
+    const once = (subject: string, remark: string, kind?: 'warning'): void => {
+      if (!this.#remarked.has(subject)) this.#remark(`line ${line}: ${remark}`, kind)
+      this.#remarked.add(subject)
+    }
+    if (mayBeSeconds(timestampMs)) {
+      once(
+        'seconds',
+        `the timestamp ${timestampMs} is read as milliseconds, which is a date in 1970; if it is in seconds, put it in quotes`,
+      )
+    }
+    if (Math.abs(timestampMs) === Number.MAX_SAFE_INTEGER && text.includes('"exactTimestamp"')) {
+      once('exact', `"exactTimestamp" cannot be produced; the timestamp is ${timestampMs}`, 'warning')
+    }
+    if (partition !== (this.#format.partition ?? partition)) {
+      once(
+        'partition',
+        `"partition": ${partition} overrides --partition; remove the field with jq -c 'del(.partition)'`,
+        'warning',
+      )
+    }
+    return record
+  }
+
+  #takeLine(untrimmed: string): readonly ProducerRecord[] {
+    this.#line++
+    if (this.#table !== undefined) return this.#table.take(untrimmed, this.#line)
+    // This takes off byte order marks, too: there is one in the middle where files were joined.
+    const text = untrimmed.trim()
+    if (text === '') return []
+    if (this.#format.kind === 'json') {
+      return this.#json.take(text, this.#line).map((value) => this.#fromJson(value))
+    }
+    const record = recordFromBytes(Buffer.from(untrimmed), this.#line, this.#format)
+    const parts = { key: trimmed(record.key), value: trimmed(record.value) }
+    return [withFormats({ ...record, ...parts }, this.#line, this.#format)]
+  }
+}
+
+/** Whether a number of milliseconds is, as seconds, a time from 2001 to 2286: as such it is one of early 1970. */
+const mayBeSeconds = (timestampMs: number): boolean => timestampMs >= 1e9 && timestampMs < 1e10
+
+function trimmed(bytes: Uint8Array | null): Uint8Array | null {
+  return bytes === null ? null : Buffer.from(Buffer.from(bytes).toString().trim())
+}
+
+/** `line` counts from 1, for messages. */
+export function recordFromBytes(
+  bytes: Uint8Array,
+  line: number,
+  { topic, partition, headers, keySeparator }: InputFormat,
+): ProducerRecord {
+  const place = partition === undefined ? {} : { partition }
+  if (keySeparator === undefined) return { topic, ...place, key: null, value: bytes, headers }
+  const at = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).indexOf(keySeparator)
+  if (at < 0) throw new Failure(`line ${line} has no key separator ${JSON.stringify(keySeparator)}`)
+  const valueAt = at + Buffer.byteLength(keySeparator)
+  return { topic, ...place, key: bytes.subarray(0, at), value: bytes.subarray(valueAt), headers }
+}

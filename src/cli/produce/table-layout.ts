@@ -1,0 +1,126 @@
+// Finds where a CSV table begins and ends. Spreadsheets put titles above a table and totals below it. A wrong guess would drop or invent
+// a record, so whatever can be read in two ways is refused, with the line and the option that settles it.
+
+import { Failure } from '../../base/failure.ts'
+import type { Row } from './csv.ts'
+
+/** More lines above a header are more likely data than a title. */
+const TITLE_ROWS_MAX = 3
+
+const filled = ({ cells }: Row): readonly string[] => cells.filter((cell) => cell !== '')
+export const isBlank = ({ cells }: Row): boolean => cells.every((cell) => cell === '')
+
+/** A comment, or the fence of a Markdown code block. */
+const isComment = ({ cells }: Row): boolean => cells.length === 1 && /^(# |```)/.test(cells[0]!)
+
+/** Also dates, times and amounts. */
+const isNumeric = (cell: string): boolean => /^[^\p{L}\d]*\d[^\p{L}]*$/u.test(cell)
+
+/** The columns that hold only numbers, up to the first empty row after the data. */
+export function numericColumns(rows: readonly Row[]): readonly number[] {
+  const data = rows.slice(
+    Math.max(
+      0,
+      rows.findIndex((row) => !isBlank(row)),
+    ),
+  )
+  const end = data.findIndex(isBlank)
+  const block = (end < 0 ? data : data.slice(0, end)).filter((row) => !isSum(row))
+  return (block[0]?.cells ?? []).flatMap((_, i) => {
+    const cells = block.map((row) => row.cells[i] ?? '').filter((cell) => cell !== '')
+    return cells.length > 0 && cells.every(isNumeric) ? [i] : []
+  })
+}
+
+/** Whether the row has only text, including in columns that otherwise hold numbers. */
+const namesNumbers = (row: Row, numeric: readonly number[]): boolean =>
+  numeric.length > 0 && numeric.every((i) => (row.cells[i] ?? '') !== '') && !filled(row).some(isNumeric)
+
+/** `isProse`: whether a line's commas are followed by spaces, as in `Initech, Inc.`. Throws Failure if another row may be the header. */
+export function checkHeader(header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): void {
+  const at = rows.indexOf(header)
+  const below = rows.slice(at + 1)
+  const title = rows.slice(0, at).filter((row) => !isBlank(row))
+  if (title[0] !== undefined && !isTitle(title, header, rows, isProse)) {
+    throw ambiguous(title[0], header)
+  }
+  const next = below.find((row) => !isBlank(row))
+  const uncommented = below.find((row) => !isBlank(row) && !isComment(row))
+  if (isComment(header) && uncommented !== undefined) throw ambiguous(header, uncommented)
+  if (next === undefined || filled(next).some(isNumeric)) return
+  // The header may itself be a title that has as many cells as the table below it.
+  const rest = below.slice(below.indexOf(next) + 1)
+  const isSetOff = next !== below[0] && rest[0] !== undefined && !isBlank(rest[0])
+  const isFull = filled(next).length >= filled(header).length
+  const isTyped = namesNumbers(next, numericColumns(rest))
+  if ((isSetOff && isFull) || (isProse(header) && !isProse(next) && isTyped)) {
+    throw ambiguous(header, next)
+  }
+}
+
+function isTitle(title: readonly Row[], header: Row, rows: readonly Row[], isProse: (row: Row) => boolean): boolean {
+  const at = rows.indexOf(header)
+  const body = rows.slice(at + 1).filter((row) => !isBlank(row))
+  if (body.filter(({ cells }) => cells.length > 1).length * 2 <= body.length) return false
+  const wide = title.filter((row) => filled(row).length > 1 && !isProse(row))
+  if (title.length > TITLE_ROWS_MAX || wide.length > 1) return false
+  // A spreadsheet pads a title with delimiters; a file of one column has none there.
+  const isPadded = title.every(({ cells }) => cells.length >= header.cells.length)
+  if (!isPadded && isProse(header)) return false
+  return (
+    isBlank(rows[at - 1]!) || namesNumbers(header, numericColumns(body)) || (isPadded && filled(header).length >= 3)
+  )
+}
+
+function ambiguous(first: Row, second: Row): Failure {
+  const quoting =
+    filled(second).length > filled(first).length && first.cells.length > 1
+      ? ' (then name every column, and quote values that contain the delimiter)'
+      : ''
+  return new Failure(
+    `line ${second.line}: the header is ambiguous. If line ${first.line} (${shown(first)}) is the header, add --header-line ` +
+      `${first.line}${quoting}. If line ${second.line} (${shown(second)}) is, add --header-line ${second.line}, ` +
+      `which skips the lines above it`,
+  )
+}
+
+export const shown = (row: Row): string => JSON.stringify(filled(row).join(' | ').slice(0, 40))
+
+const SUM = /^(grand |sub-?)?(totals?|sum|summe|gesamt|insgesamt|somme|suma|totale|totaal|summa|итого|合计|合計):?$/i
+
+const isSum = (row: Row): boolean => row.cells.includes('') && SUM.test(filled(row)[0] ?? '')
+
+/** A row such as `kg`, `EUR` below the header: mostly empty, without digits, and followed by a full row. */
+export function areUnits(row: Row, next: Row): boolean {
+  const units = filled(row)
+  return units.every((cell) => !/\d/.test(cell)) && units.length * 2 <= filled(next).length
+}
+
+export interface TableShape {
+  readonly header: Row
+  readonly numeric: readonly number[]
+}
+
+/** Throws Failure if the table may have ended before this row. `afterGap`: an empty row separates it from earlier data. */
+export function checkIsData(row: Row, shape: TableShape, afterGap: boolean): void {
+  const doubt = doubtAbout(row, shape, afterGap)
+  if (doubt === undefined) return
+  throw new Failure(
+    `line ${row.line}: the end of the table is ambiguous: ${shown(row)} ${doubt}. ` +
+      `Add --last-line ${row.line - 1} to stop before it, or --last-line end to send every row`,
+  )
+}
+
+function doubtAbout(row: Row, shape: TableShape, afterGap: boolean): string | undefined {
+  const { header, numeric } = shape
+  const [names, cells] = [filled(header), filled(row)]
+  if (names.length === cells.length && names.every((name, i) => name === cells[i])) {
+    return 'repeats the header'
+  }
+  if (isSum(row)) return 'looks like a row of totals'
+  if (afterGap && namesNumbers(row, numeric)) return 'looks like a note or another header'
+  if (names.length === 1) return undefined
+  if (row.cells.length === 1) return 'has no delimiter, so it may be a note or part of another row'
+  const isNote = afterGap && cells.length === 1 && !cells.some(isNumeric)
+  return isNote ? 'looks like a note' : undefined
+}

@@ -1,0 +1,293 @@
+// A spreadsheet's table as records: each row becomes a JSON object of the columns' names. A title above the header is skipped with
+// a warning, and whatever is ambiguous is refused.
+
+import type { ProducerRecord } from '../../client/producer/producer-placement.ts'
+import { CsvRows, type Row } from './csv.ts'
+import { Failure } from '../../base/failure.ts'
+import { type RecordDefaults, withFormats } from '../record-text.ts'
+import { areUnits, checkHeader, checkIsData, isBlank, numericColumns, shown, type TableShape } from './table-layout.ts'
+
+export interface TableFormat extends RecordDefaults {
+  /** Its cells are the keys. */
+  readonly keyColumn: string | undefined
+  /** Undefined: what fits best. */
+  readonly delimiter: string | undefined
+  /** From 1; absent: it is detected. */
+  readonly headerLine?: number | undefined
+  /** Every row up to this line is data; may be Infinity. Absent: a row that looks like a footer is refused. */
+  readonly lastLine?: number | undefined
+}
+
+/** A warning is about input that was skipped or may be misread; it is printed even with `--quiet`. */
+export type Remark = (text: string, kind?: 'warning') => void
+
+interface Line {
+  readonly line: number
+  readonly text: string
+}
+
+interface Column {
+  readonly name: string
+  readonly index: number
+}
+
+const DELIMITERS = ['\t', ';', ',', '|']
+/** No text has it. */
+const NO_DELIMITER = '\0'
+
+/** The header and the delimiter follow from so many lines. */
+const LINES_LOOKED_AT = 30
+
+/** Excel's `sep=;`. */
+const SEPARATOR_LINE = /^"?sep=(.)"?$/i
+
+export class TableRecords {
+  readonly #format: TableFormat
+  readonly #remark: Remark
+  /** The first lines, until it is known how to read them. */
+  #head: Line[] | undefined = []
+  #rows = new CsvRows(',')
+  #columns: readonly Column[] = []
+  #named: ReadonlySet<number> = new Set()
+  #key: Column | undefined
+  #shape: TableShape | undefined
+  /** The last row: none yet, data, or an empty row after data. */
+  #previous: 'none' | 'data' | 'gap' = 'none'
+
+  constructor(format: TableFormat, remark: Remark) {
+    this.#format = format
+    this.#remark = remark
+  }
+
+  /** The records that are whole with this line, which counts from 1. Throws Failure. */
+  take(text: string, line: number): readonly ProducerRecord[] {
+    const { headerLine = 1, lastLine = Infinity } = this.#format
+    if (line > lastLine || (line < headerLine && !(line === 1 && SEPARATOR_LINE.test(text)))) return []
+    if (this.#head === undefined) return this.#recordsOf([this.#rows.push(text, line)])
+    this.#head.push({ line, text })
+    return this.#head.length < LINES_LOOKED_AT ? [] : this.#begin()
+  }
+
+  /** Those that were held back. Throws Failure. */
+  end(): readonly ProducerRecord[] {
+    const records = this.#head === undefined ? [] : this.#begin()
+    this.#rows.end()
+    return records
+  }
+
+  #begin(): readonly ProducerRecord[] {
+    const lines = this.#head ?? []
+    this.#head = undefined
+    const [named, delimiter] = delimiterOf(lines, this.#format.delimiter)
+    const table = lines.slice(named ? 1 : 0)
+    const { headerLine } = this.#format
+    const { header, rows } =
+      headerLine === undefined ? this.#detect(table, delimiter) : this.#headerAt(headerLine, table, delimiter)
+    if (header === undefined) return []
+    this.#columns = columnsOf(header)
+    this.#named = new Set(this.#columns.map(({ index }) => index))
+    this.#key = this.#keyColumn(header)
+    const names = this.#columns.map(({ name }) => name).join(', ')
+    const at = rows.indexOf(header)
+    for (const row of rows.slice(0, at).filter((one) => !isBlank(one))) {
+      this.#remark(`skipped line ${row.line} as a title: ${shown(row)}`, 'warning')
+    }
+    this.#remark(`line ${header.line} is the header: ${names}`)
+    const below = rows.slice(at + 1)
+    this.#shape = { header, numeric: numericColumns(below) }
+    const [first, second] = below.filter((row) => !isBlank(row))
+    if (first !== undefined && second !== undefined && areUnits(first, second)) {
+      this.#remark(`line ${first.line} looks like a row of units, but is sent as a record`, 'warning')
+    }
+    return this.#recordsOf(below)
+  }
+
+  #detect(lines: readonly Line[], delimiter: string) {
+    let rows = this.#read(lines, delimiter)
+    let header = headerOf(rows)
+    const above = rows.slice(0, header && rows.indexOf(header))
+    const isColumn = above.length > 0 && above.every((row) => row.cells.length === 1 && !isBlank(row))
+    // A single column of numbers like 1,50 is no table of two with a title above.
+    const isDecimal = delimiter === ',' && isColumn && header?.cells.every((cell) => /^\d+$/.test(cell))
+    // In a single column, a value may end with what looks like a delimiter.
+    const isSingle = this.#format.delimiter === undefined && header?.cells.length === 1 && above.every(isBlank)
+    if (isDecimal === true || isSingle) {
+      rows = this.#read(lines, NO_DELIMITER)
+      header = headerOf(rows)
+    }
+    if (header === undefined) return { header, rows }
+    if (isData(header)) {
+      throw new Failure(
+        `line ${header.line}: expected column names, but found ${shown(header)}; ` +
+          "add a header line, or give the header's line number with --header-line",
+      )
+    }
+    checkHeader(
+      header,
+      rows,
+      (row) => delimiter === ',' && /, [^"]/.test(lines.find(({ line }) => line === row.line)!.text),
+    )
+    return { header, rows }
+  }
+
+  #headerAt(line: number, lines: readonly Line[], delimiter: string) {
+    const isOneColumn = this.#format.delimiter === undefined && lines[0]?.text.includes(delimiter) === false
+    // A quoted name may continue on the next line.
+    const isOpen = (lines[0]?.text.split('"').length ?? 1) % 2 === 0
+    const rows = this.#read(lines, isOneColumn && !isOpen ? NO_DELIMITER : delimiter)
+    const [header] = rows
+    if (header !== undefined && !isBlank(header)) return { header, rows }
+    throw new Failure(`--header-line: line ${line} is empty or beyond the end of the input`)
+  }
+
+  #read(lines: readonly Line[], delimiter: string) {
+    this.#rows = new CsvRows(delimiter)
+    return lines.flatMap(({ text, line }) => this.#rows.push(text, line) ?? [])
+  }
+
+  #keyColumn({ line }: Row): Column | undefined {
+    const { keyColumn } = this.#format
+    if (keyColumn === undefined) return undefined
+    const wanted = keyColumn.trim()
+    const exact = this.#columns.find(({ name }) => name === wanted)
+    const alike = this.#columns.filter(({ name }) => name.toLowerCase() === wanted.toLowerCase())
+    const column = exact ?? (alike.length === 1 ? alike[0] : undefined)
+    if (column !== undefined) return column
+    const names = this.#columns.map(({ name }) => name).join(', ')
+    throw new Failure(`--key-column: there is no column ${keyColumn}; the header in line ${line} has ${names}`)
+  }
+
+  #recordsOf(rows: readonly (Row | undefined)[]): readonly ProducerRecord[] {
+    return rows.flatMap((row) => {
+      if (row === undefined) return []
+      if (isBlank(row)) {
+        if (this.#previous === 'data') this.#previous = 'gap'
+        return []
+      }
+      if (this.#format.lastLine === undefined && this.#shape !== undefined) {
+        checkIsData(row, this.#shape, this.#previous === 'gap')
+      }
+      this.#previous = 'data'
+      return [withFormats(this.#recordOf(row), row.line, this.#format)]
+    })
+  }
+
+  #recordOf(row: Row): ProducerRecord {
+    const { topic, partition, headers } = this.#format
+    const stray = strayOf(row, this.#named)
+    if (stray !== undefined) throw unnamed(stray)
+    const key = this.#key === undefined ? undefined : unwrapped(row.cells[this.#key.index] ?? '')
+    if (this.#key !== undefined && key === '') {
+      throw new Failure(`line ${row.line}: the key column ${this.#key.name} is empty`)
+    }
+    // Written by hand, since an object would put names that are numbers first.
+    const fields = this.#columns.map(
+      ({ name, index }) => `${JSON.stringify(name)}:${JSON.stringify(unwrapped(row.cells[index] ?? ''))}`,
+    )
+    return {
+      topic,
+      key: key === undefined ? null : Buffer.from(key),
+      value: Buffer.from(`{${fields.join()}}`),
+      headers,
+      ...(partition === undefined ? {} : { partition }),
+    }
+  }
+}
+
+/** `="007"` keeps Excel from taking text for a number. */
+function unwrapped(cell: string): string {
+  return /^="([^"]*)"$/.exec(cell)?.[1] ?? cell
+}
+
+// What the first lines say
+
+/** Whether the first line names it, as Excel's `sep=;` does, and which it is. */
+function delimiterOf(
+  lines: readonly { readonly text: string }[],
+  given: string | undefined,
+): readonly [named: boolean, delimiter: string] {
+  const named = SEPARATOR_LINE.exec(lines[0]?.text ?? '')?.[1]
+  if (given !== undefined || named !== undefined) return [named !== undefined, given ?? named ?? ',']
+  const fits = DELIMITERS.map((delimiter) => ({ delimiter, fit: fitOf(lines, delimiter) }))
+  return [false, fits.reduce((best, one) => (one.fit > best.fit ? one : best)).delimiter]
+}
+
+/** How many more lines are of rows with as many cells as most have, where that is more than one, than are not. */
+function fitOf(lines: readonly { readonly text: string }[], delimiter: string): number {
+  const rows = new CsvRows(delimiter)
+  const counts = new Map<number, number>()
+  let others = 0
+  for (const [i, { text }] of lines.entries()) {
+    try {
+      const row = rows.push(text, i)
+      if (row === undefined) continue
+      const { length: width } = row.cells
+      const lineCount = i + 1 - row.line
+      if (width === 1) others += lineCount
+      else counts.set(width, (counts.get(width) ?? 0) + lineCount)
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error
+      // Its quotes make no sense from here on: with this delimiter, or at all.
+      others += lines.length - i
+      break
+    }
+  }
+  const all = [...counts.values()]
+  const most = Math.max(0, ...all)
+  return 2 * most - all.reduce((sum, count) => sum + count, others)
+}
+
+/**
+ * The first row that names every column in which something follows. Each row above it is a single cell, or is set off by
+ * an empty row. `checkHeader` decides whether those are a title.
+ */
+function headerOf(rows: readonly Row[]): Row | undefined {
+  for (const [i, row] of rows.entries()) {
+    if (isBlank(row)) continue
+    const named = new Set(row.cells.flatMap((cell, index) => (cell === '' ? [] : [index])))
+    const below = rows.slice(i + 1)
+    const at = below.findIndex((other) => strayOf(other, named) !== undefined)
+    const stray = at < 0 ? undefined : strayOf(below[at]!, named)
+    if (stray === undefined) return row
+    if (named.size > 1 && !below.slice(0, at).some(isBlank)) throw unnamed(stray)
+  }
+  return undefined
+}
+
+/** Columns may be called 2026 or 38, but hardly the first one, and none 1,50. */
+function isData({ cells }: Row): boolean {
+  const names = cells.filter((cell) => cell !== '')
+  return /^[\d.,+-]+$/.test(names[0] ?? '') || names.some((name) => /^[+-]?\d+[.,]\d+$/.test(name))
+}
+
+function columnsOf(header: Row): readonly Column[] {
+  const { cells, line } = header
+  const columns = cells.flatMap((cell, index) =>
+    cell === '' ? [] : [{ name: cell.trim().replaceAll(/\s+/g, ' '), index }],
+  )
+  const names = new Set<string>()
+  for (const { name } of columns) {
+    if (names.has(name)) throw new Failure(`line ${line}: two columns are named ${name}`)
+    names.add(name)
+  }
+  return columns
+}
+
+interface Stray {
+  readonly line: number
+  readonly column: number
+  readonly cell: string
+}
+
+/** The first cell of a row that stands in none of the columns that have a name. */
+function strayOf({ cells, line }: Row, named: ReadonlySet<number>): Stray | undefined {
+  const index = cells.findIndex((cell, i) => cell !== '' && !named.has(i))
+  return index < 0 ? undefined : { line, column: index + 1, cell: cells[index]! }
+}
+
+function unnamed({ line, column, cell }: Stray): Failure {
+  return new Failure(
+    `line ${line}: ${JSON.stringify(cell.slice(0, 20))} is in column ${column}, which has no name in the header; ` +
+      `name the column, or quote the value`,
+  )
+}

@@ -1,0 +1,96 @@
+// What a node says of itself once it serves clients.
+
+import { REGISTRY_PATH } from '../../admin/api-path.ts'
+import { hostPort } from '../../base/hosts.ts'
+import type { SecurityProtocol } from '../../security/security-protocol.ts'
+import type { ClusterOptions } from '../../server/cluster-options.ts'
+import type { NodeListener } from '../../server/registering.ts'
+import type { Address } from '../../base/given-values.ts'
+import { quickstarts } from './quickstart.ts'
+import { VERSION } from '../../base/version.ts'
+
+export interface BannerFacts {
+  readonly nodeId: number
+  readonly listeners: readonly {
+    readonly name: string
+    readonly advertised: Address
+    /** Absent: PLAINTEXT. */
+    readonly securityProtocol?: SecurityProtocol
+  }[]
+  readonly http: Address | undefined
+  /** The schema registry's own port, if it has one. */
+  readonly registryAddress?: Address | undefined
+  /** All shards, if there is a supervisor; the other facts are of shard 0. */
+  readonly shards?: readonly Pick<BannerFacts, 'nodeId' | 'listeners'>[]
+  readonly httpsOnly?: boolean
+  readonly cluster: ClusterOptions | undefined
+  readonly dataDir: string
+  /** The directory held data of an earlier start. */
+  readonly kept: boolean
+  /** Print lines to paste, too. */
+  readonly hints: boolean
+}
+
+export const bannerListeners = (listeners: readonly NodeListener[]): BannerFacts['listeners'] =>
+  listeners.map(({ name, advertisedHost: host, advertisedPort: port, securityProtocol }) => ({
+    name,
+    advertised: { host, port },
+    securityProtocol,
+  }))
+
+export function banner(facts: BannerFacts): string {
+  const single = facts.listeners.length === 1
+  const rows = [
+    ...facts.listeners.map(({ name, advertised, securityProtocol = 'PLAINTEXT' }) => {
+      const isPlain = securityProtocol === 'PLAINTEXT'
+      const protocol = isPlain || securityProtocol === name ? '' : `, ${securityProtocol}`
+      return ['Kafka', hostPort(advertised) + (single && isPlain ? '' : ` (${name}${protocol})`)]
+    }),
+    ...(facts.shards ?? []).map(({ nodeId, listeners }, index) => [
+      `Shard ${index}`,
+      `node ${nodeId}, ${listeners.map(({ advertised }) => hostPort(advertised)).join(', ')}`,
+    ]),
+    ...(facts.cluster === undefined ? [] : [['Raft', raftText(facts.cluster)]]),
+    ...httpRows(facts),
+    ['Data', `${facts.dataDir} (${facts.kept ? 'kept from an earlier start' : 'new'})`],
+  ]
+  const head = [
+    `Chronik ${VERSION}, ${facts.shards ? 'machine' : 'node'} ${facts.nodeId}, is ready. Ctrl-C stops it; the data stays.`,
+    ...rows.map(([label, value]) => `  ${(label ?? '').padEnd(9)}${value}`),
+  ]
+  if (!facts.hints) return head.join('\n')
+  const plain = facts.listeners.find(({ securityProtocol: one = 'PLAINTEXT' }) => one === 'PLAINTEXT')
+  const bootstrap = plain?.advertised
+  if (bootstrap === undefined) {
+    return [...head, '', 'Clients need TLS or SASL settings to connect; see docs/security.md.'].join('\n')
+  }
+  return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
+}
+
+function httpRows({ http, registryAddress, httpsOnly }: BannerFacts): string[][] {
+  if (http === undefined) return []
+  const urlOf = (address: Address): string => `${httpsOnly === true ? 'https' : 'http'}://${hostPort(address)}`
+  const ownPort = registryAddress === undefined ? '' : ` or ${urlOf(registryAddress)}`
+  return [
+    ['Console', urlOf(http)],
+    ['Registry', `${urlOf(http)}${REGISTRY_PATH}${ownPort} (schema.registry.url)`],
+  ]
+}
+
+function raftText({ raft, peers }: ClusterOptions): string {
+  if (peers === undefined || peers.length === 1) return hostPort(raft)
+  const ids = peers.map(({ nodeId }) => nodeId).toSorted((a, b) => a - b)
+  return `${hostPort(raft)} (founded by the nodes ${ids.join(', ')})`
+}
+
+/** `bootstrap` is `host:port`, or several with commas. */
+export function pasteLines(bootstrap: string): string[] {
+  const hints = quickstarts(bootstrap).flatMap(({ client, needs, text }) => [
+    '',
+    `# ${titles[client]} (needs: ${needs})`,
+    text,
+  ])
+  return ['Lines to paste into another terminal:', ...hints, '']
+}
+
+const titles = { kcat: 'kcat', python: 'Python', node: 'Node', java: 'Java' } as const

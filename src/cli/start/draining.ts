@@ -1,0 +1,93 @@
+// Waits until a drained node or machine leads nothing that another node could lead.
+
+import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
+import type { AdminClient, AdminWorld } from '../connect/admin-client.ts'
+import { plural } from '../terminal/amounts.ts'
+import { Failure } from '../../base/failure.ts'
+
+const POLL_MS = 500
+/** Another replica may be about to catch up; after so long without any progress it is not. */
+const STUCK_MS = 5_000
+const NAMED_MAX = 5
+
+/** A node, or with shards its whole machine. */
+export interface DrainTarget {
+  readonly kind: 'node' | 'machine'
+  /** Such as `node 2`. */
+  readonly name: string
+  readonly nodeIds: readonly number[]
+}
+
+export function drainTargetOf({ nodes }: ClusterStatus, nodeId: number): DrainTarget {
+  const machine = nodes.find((node) => node.nodeId === nodeId)?.machine
+  if (machine === undefined) return { kind: 'node', name: `node ${nodeId}`, nodeIds: [nodeId] }
+  const nodeIds = nodes.filter((node) => node.machine === machine).map((node) => node.nodeId)
+  return { kind: 'machine', name: `machine ${machine}`, nodeIds }
+}
+
+/**
+ * Resolves with the partitions that stay, since their only replica is there. Fails where others stay because no other replica is in
+ * sync, and when it takes too long.
+ */
+export async function waitUntilDrained(
+  { env }: Pick<AdminWorld, 'env'>,
+  client: AdminClient,
+  {
+    target,
+    waitMs,
+    statusCommand,
+  }: { readonly target: DrainTarget; readonly waitMs: number; readonly statusCommand: string },
+): Promise<readonly PartitionRow[]> {
+  const untilMs = env.clock.monotonicMs() + waitMs
+  let before = Infinity
+  let progressMs = env.clock.monotonicMs()
+  for (;;) {
+    const { nodes } = await client.status()
+    const leaders = nodes
+      .filter(({ nodeId }) => target.nodeIds.includes(nodeId))
+      .reduce((sum, node) => sum + node.leaders, 0)
+    if (leaders === 0) return []
+    const nowMs = env.clock.monotonicMs()
+    if (leaders < before) progressMs = nowMs
+    else {
+      const left = await ledBy(client, target)
+      if (left.every(({ replicas }) => replicas.length === 1)) return left
+      if (nowMs - progressMs >= STUCK_MS) refuseStuck(target, left)
+    }
+    before = leaders
+    if (nowMs >= untilMs) {
+      throw new Failure(
+        `${target.name} still leads ${plural(leaders, 'partition')}; draining continues (${statusCommand} shows its progress)`,
+      )
+    }
+    await new Promise<void>((resolve) => void env.timers.after(POLL_MS, resolve))
+  }
+}
+
+async function ledBy(client: AdminClient, { nodeIds }: DrainTarget): Promise<PartitionRow[]> {
+  const rows: PartitionRow[] = []
+  for await (const row of client.partitions(undefined)) {
+    if (nodeIds.some((id) => id === row.leader)) rows.push(row)
+  }
+  return rows
+}
+
+/** Throws where none of them has anywhere to go. */
+function refuseStuck({ kind, name, nodeIds }: DrainTarget, left: readonly PartitionRow[]): void {
+  const stuck = left.filter(({ isr, replicas }) => {
+    return replicas.length > 1 && isr.every((id) => nodeIds.includes(id))
+  })
+  if (stuck.length === 0 || left.some((row) => row.replicas.length > 1 && !stuck.includes(row))) {
+    return
+  }
+  throw new Failure(
+    `${name} still leads ${namesOf(stuck)}: no other replica is in sync, so stopping the ${kind} would take ` +
+      `${stuck.length === 1 ? 'it' : 'them'} offline. Bring the other replicas back; draining continues`,
+  )
+}
+
+export function namesOf(partitions: readonly Pick<PartitionRow, 'topic' | 'partition'>[]): string {
+  const names = partitions.map(({ topic, partition }) => `${topic}-${partition}`)
+  const more = names.length - NAMED_MAX
+  return more > 0 ? `${names.slice(0, NAMED_MAX).join(', ')} and ${more} more` : names.join(', ')
+}

@@ -1,0 +1,71 @@
+// The world of the start command: this process. What a node needs is loaded here, when it is needed, so that no other
+// command pays for it.
+
+import type { RunningNode, StartWorld } from '../commands/start.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { flushCompileCache, disabledOptimizationsWarning } from '../../env/node/runtime.ts'
+import { tuneGarbageCollector } from '../../env/node/garbage-collector.ts'
+import { readSecretFile } from '../../env/node/secret-file.ts'
+import { onInputEnd, onSignal } from '../../env/node/signals.ts'
+import { terminalAsk } from '../terminal/ask.ts'
+import { bannerListeners } from './banner.ts'
+import { containerOf } from './container.ts'
+import { chronikOptions } from '../options/start.ts'
+
+/** After the first clients have connected: what would only make the start longer. */
+const STARTED_MS = 3_000
+
+export function tuneOnceStarted({ timers, log }: Env): Timer {
+  const warning = disabledOptimizationsWarning()
+  if (warning !== undefined) log.warn(warning)
+  return timers.after(STARTED_MS, () => {
+    flushCompileCache()
+    tuneGarbageCollector()
+  })
+}
+
+export function realWorld(): StartWorld {
+  // A reader of our output that goes away must not take the node with it.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
+  return {
+    environment: process.env,
+    workingDirectory: process.cwd(),
+    container: containerOf(process.pid, process.getuid?.()),
+    makeEnv: async (log) => {
+      const { nodeEnv } = await import('../../env/node/node-env.ts')
+      return nodeEnv({ log })
+    },
+    readSecret: readSecretFile,
+    lifeSigns:
+      process.env['NOTIFY_SOCKET'] === undefined
+        ? undefined
+        : async (env) => (await import('./supervisor-notifications.ts')).lifeSigns(process.env, env),
+    startNode: async (options, env, signs): Promise<RunningNode> => {
+      const { Chronik } = await import('../../server/chronik.ts')
+      const node = await Chronik.start({
+        ...chronikOptions(options),
+        ...(signs === undefined ? {} : { onReadiness: signs.follow }),
+        env,
+      })
+      const started = tuneOnceStarted(env)
+      return {
+        nodeId: node.nodeId,
+        removed: node.removed,
+        listeners: bannerListeners(node.listeners),
+        http: node.http,
+        registryAddress: node.registryAddress,
+        leave: () => node.leave(signs?.stoppingAfter),
+        stop: () => {
+          started.cancel()
+          return node.stop()
+        },
+      }
+    },
+    signals: { on: (listener) => onSignal(['SIGINT', 'SIGTERM', 'SIGHUP'], listener) },
+    inputEnd: { on: (listener) => onInputEnd(() => listener('end of input')) },
+    exitNow: (code) => process.exit(code),
+    print: (text) => void process.stdout.write(`${text}\n`),
+    say: (text) => void process.stderr.write(`chronik: ${text}\n`),
+    ask: terminalAsk(),
+  }
+}

@@ -1,0 +1,78 @@
+// How a node that stays until others can do without it is stopped: by the signal, its end, a second signal.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ManualTimers } from '../../peers/testing/manual-timers.ts'
+import { runUntilStopped, STOP_MS_MAX } from './stopping.ts'
+
+/** A node that may go when the test says so, and is told to stop once it has started. */
+class Told {
+  readonly time = new ManualTimers()
+  readonly said: string[] = []
+  readonly left = Promise.withResolvers<void>()
+  readonly failed = Promise.withResolvers<Error>()
+  stops = 0
+  exitCode: number | undefined
+  signal: (name: string) => void = assert.fail
+  /** How it ended: undefined as long as it has not. */
+  end: string | undefined
+
+  constructor() {
+    const node = {
+      leave: () => this.left.promise,
+      stop: () => Promise.resolve(void (this.stops += 1)),
+      failed: this.failed.promise,
+    }
+    const world = {
+      signals: {
+        on: (listener: (signal: string) => void) => {
+          this.signal = listener
+          return () => {}
+        },
+      },
+      exitNow: (code: 0 | 1): never => {
+        this.exitCode = code
+        return undefined as never
+      },
+      say: (text: string) => void this.said.push(text),
+    }
+    const env = { clock: this.time, timers: this.time }
+    runUntilStopped(world, env, () => Promise.resolve(node)).then(
+      () => (this.end = 'stopped'),
+      (error: unknown) => (this.end = String(error)),
+    )
+  }
+
+  static async now(): Promise<Told> {
+    const told = new Told()
+    await told.time.pass(0)
+    told.signal('SIGTERM')
+    await told.time.pass(10 * STOP_MS_MAX)
+    assert.deepEqual([told.stops, told.exitCode, told.end], [0, undefined, undefined])
+    return told
+  }
+}
+
+test('a node that may wait is not cut short while it does, and stops when it may go', async () => {
+  const told = await Told.now()
+  told.left.resolve()
+  await told.time.pass(0)
+  assert.deepEqual([told.stops, told.exitCode, told.end], [1, undefined, 'stopped'])
+  assert.equal(told.time.size, 0)
+})
+
+test('a second signal ends it while it waits', async () => {
+  const told = await Told.now()
+  told.signal('SIGTERM')
+  assert.equal(told.exitCode, 1)
+})
+
+test('what fails while it waits ends the wait, and is told', async () => {
+  for (const fail of ['failed', 'left'] as const) {
+    const told = await Told.now()
+    if (fail === 'failed') told.failed.resolve(new Error('no use'))
+    else told.left.reject(new Error('no use'))
+    await told.time.pass(0)
+    assert.deepEqual([told.stops, told.end], [1, 'Error: no use'])
+  }
+})

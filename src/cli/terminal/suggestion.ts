@@ -1,0 +1,126 @@
+// The commands that messages suggest. A suggestion is pasted, so it must address the same cluster and the same target as the command
+// that was run. Build every suggestion here, never by hand.
+
+import type { Command, Option } from 'commander'
+import {
+  BOOTSTRAP_ENVIRONMENT,
+  COMMAND_CONFIG_ENVIRONMENT,
+  HTTP_ENVIRONMENT,
+  TOKEN_ENVIRONMENT,
+} from '../connect/access-variables.ts'
+import { HIDDEN } from '../../base/redaction.ts'
+import type { DataWorld } from '../data-world.ts'
+import { shellLine } from './shell-words.ts'
+
+type World = Pick<DataWorld, 'environment'>
+
+/** The options that select a cluster. */
+export interface ClusterSelection {
+  readonly bootstrap?: string
+  readonly http?: string
+  readonly tokenFile?: string
+  readonly commandConfig?: string
+  readonly profile?: string
+}
+
+const SELECTORS = [
+  { key: 'bootstrap', flag: '--bootstrap', variable: BOOTSTRAP_ENVIRONMENT, api: 'kafka' },
+  { key: 'http', flag: '--http', variable: HTTP_ENVIRONMENT, api: 'http' },
+  { key: 'tokenFile', flag: '--token-file', variable: TOKEN_ENVIRONMENT, api: 'http' },
+  { key: 'commandConfig', flag: '--command-config', variable: COMMAND_CONFIG_ENVIRONMENT },
+  { key: 'profile', flag: '--profile' },
+] as const
+
+type Selector = (typeof SELECTORS)[number]
+
+/** These commands use the HTTP API; the others use the Kafka protocol. */
+const HTTP_COMMANDS: readonly string[] = ['cluster', 'tier']
+
+/**
+ * Another command for the same cluster, in double quotes: `"chronik topic list --bootstrap host:9092"`. `words` are the command's
+ * name and options, `operands` the names that it is given.
+ */
+export function suggested(
+  world: World,
+  given: ClusterSelection,
+  words: string,
+  ...operands: readonly string[]
+): string {
+  const names = words.split(' ')
+  const api = HTTP_COMMANDS.includes(names[0] ?? '') ? 'http' : 'kafka'
+  const options = SELECTORS.filter((one) => !('api' in one) || one.api === api).flatMap((one) =>
+    selecting(world, given, one),
+  )
+  return `"${lineOf(['chronik', ...names], operands, options)}"`
+}
+
+/** `chronik backup list` for the same store, in double quotes. */
+export function suggestedBackupList(given: {
+  readonly store?: string
+  readonly config?: string
+  readonly set?: readonly string[]
+}): string {
+  const { store, config, set = [] } = given
+  return `"${shellLine([
+    ...'chronik backup list'.split(' '),
+    ...(store === undefined ? [] : ['--store', store]),
+    ...(config === undefined ? [] : ['--config', config]),
+    ...set.flatMap((pair) => ['--set', withoutSecret(pair)]),
+  ])}"`
+}
+
+/** Messages end up in logs, so a secret has to be typed again. */
+function withoutSecret(pair: string): string {
+  const [name = ''] = pair.split('=', 1)
+  return /secret|password/i.test(name) ? `${name}=${HIDDEN}` : pair
+}
+
+/** A `chronik dev` command for the cluster in `dataDir`, in double quotes. `program` is how chronik is started. */
+export function suggestedDev(program: string, words: string, dataDir: string | undefined): string {
+  const where = dataDir === undefined ? [] : ['--data-dir', dataDir]
+  return `"${program} ${shellLine(['dev', ...words.split(' '), ...where])}"`
+}
+
+/** The command that is running, with all its arguments and options, and then `more`. */
+export function suggestedAgain(world: World, command: Command, ...more: readonly string[]): string {
+  const path: Command[] = []
+  for (let at: Command | null = command; at !== null; at = at.parent) path.unshift(at)
+  const given = command.optsWithGlobals<ClusterSelection>()
+  const implicit = SELECTORS.filter(
+    ({ key, flag }) => given[key] === undefined && command.options.some(({ long }) => long === flag),
+  )
+  const operands: readonly unknown[] = command.processedArgs.flat()
+  return lineOf(
+    path.map((one) => one.name()),
+    operands.filter((one) => typeof one === 'string'),
+    [
+      // A hidden option is another spelling of a visible one.
+      ...path.flatMap((one) => one.options.flatMap((own) => (own.hidden ? [] : typed(one, own)))),
+      ...implicit.flatMap((one) => selecting(world, given, one)),
+      ...more,
+    ],
+  )
+}
+
+/** A variable becomes an option, because it may have been set for this command only. A profile has set its variables by now. */
+function selecting(world: World, given: ClusterSelection, selector: Selector): string[] {
+  const { key, flag } = selector
+  // A login in --command-config overrides the token's variable, but would not override --token-file.
+  const isOverridden = key === 'tokenFile' && given.commandConfig !== undefined
+  const variable = 'variable' in selector ? world.environment[selector.variable] : undefined
+  const value = given[key] ?? (isOverridden ? '' : (variable ?? ''))
+  return value === '' ? [] : [flag, value]
+}
+
+function typed(command: Command, option: Option): string[] {
+  const name = option.attributeName()
+  if (command.getOptionValueSource(name) !== 'cli') return []
+  const values: readonly unknown[] = [command.getOptionValue(name)].flat()
+  const flag = option.long ?? option.flags
+  return values.flatMap((value) => (typeof value === 'string' ? [flag, value] : [flag]))
+}
+
+function lineOf(names: readonly string[], operands: readonly string[], options: readonly string[]): string {
+  const looksLikeOption = operands.some((one) => one.startsWith('-'))
+  return shellLine(looksLikeOption ? [...names, ...options, '--', ...operands] : [...names, ...operands, ...options])
+}

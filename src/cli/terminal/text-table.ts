@@ -1,0 +1,23 @@
+// A table for a terminal: columns as wide as they need be, numbers to the right.
+
+import { visibleText } from '../../base/visible-text.ts'
+
+export type Cell = string | number
+
+export function textTable(head: readonly string[], given: readonly (readonly Cell[])[]): string {
+  // Clients choose names of groups, users and themselves.
+  const rows = given.map((row) => row.map((cell) => (typeof cell === 'string' ? visibleText(cell) : cell)))
+  const widths = head.map((title, column) =>
+    Math.max(title.length, ...rows.map((row) => String(row[column] ?? '').length)),
+  )
+  const numeric = head.map((_, column) => rows.every((row) => typeof row[column] === 'number'))
+  const line = (cells: readonly Cell[]): string =>
+    cells
+      .map((cell, column) => {
+        const width = widths[column] ?? 0
+        return numeric[column] === true && rows.length > 0 ? String(cell).padStart(width) : String(cell).padEnd(width)
+      })
+      .join('  ')
+      .trimEnd()
+  return `${[head, ...rows].map(line).join('\n')}\n`
+}

@@ -1,0 +1,64 @@
+// Administration of access rules: which there are, further ones, and fewer.
+
+import { createAcls } from '../../protocol/messages/create-acls.ts'
+import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
+import { describeAcls } from '../../protocol/messages/describe-acls.ts'
+import type { AccessRule, AccessRuleFilter } from '../../security/acl-binding.ts'
+import { atController } from './topics.ts'
+import { throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+
+export const asCreation = ({ patternType, permission, ...rule }: AccessRule) => ({
+  ...rule,
+  resourcePatternType: patternType,
+  permissionType: permission,
+})
+
+export const asFilter = (filter: AccessRuleFilter) => ({
+  resourceTypeFilter: filter.resourceType,
+  resourceNameFilter: filter.resourceName,
+  patternTypeFilter: filter.patternType,
+  principalFilter: filter.principal,
+  hostFilter: filter.host,
+  operation: filter.operation,
+  permissionType: filter.permission,
+})
+
+/** Throws KafkaError, RequestError, as all here. */
+export function findAccessRules(cluster: Cluster, filter: AccessRuleFilter): Promise<AccessRule[]> {
+  return atController(cluster, true, async (connection) => {
+    const answer = await connection.request(describeAcls, () => asFilter(filter))
+    throwIfError(answer.errorCode, 'list ACLs', answer.errorMessage)
+    return answer.resources.flatMap(({ resourceType, resourceName, patternType, acls }) =>
+      acls.map(({ principal, host, operation, permissionType: permission }) => ({
+        resourceType,
+        resourceName,
+        patternType,
+        principal,
+        host,
+        operation,
+        permission,
+      })),
+    )
+  })
+}
+
+/** Those that are there already stay. */
+export async function addAccessRules(cluster: Cluster, rules: readonly AccessRule[]): Promise<void> {
+  await atController(cluster, true, async (connection) => {
+    const answer = await connection.request(createAcls, () => ({ creations: rules.map(asCreation) }))
+    for (const { errorCode, errorMessage } of answer.results) {
+      throwIfError(errorCode, 'add ACLs', errorMessage)
+    }
+  })
+}
+
+/** Exactly these; those that are gone already stay away. */
+export async function removeAccessRules(cluster: Cluster, rules: readonly AccessRule[]): Promise<void> {
+  await atController(cluster, true, async (connection) => {
+    const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(asFilter) }))
+    for (const { errorCode, errorMessage } of answer.filterResults) {
+      throwIfError(errorCode, 'remove ACLs', errorMessage)
+    }
+  })
+}

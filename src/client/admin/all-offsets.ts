@@ -1,0 +1,224 @@
+// The committed offsets of all consumer groups of a cluster and the start offsets of its share groups, from their coordinators.
+
+import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
+import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
+import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { unlessSlow } from '../client-env.ts'
+import { AclOperation } from '../../security/rights.ts'
+import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
+import { type Cluster, type NodeInfo, SILENT_MS } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
+
+export interface CommittedOfGroup {
+  readonly group: string
+  /** Its offsets are start offsets. */
+  readonly isShareGroup: boolean
+  readonly topics: readonly {
+    readonly name: string
+    readonly partitions: readonly {
+      readonly partition: number
+      readonly offset: number
+      /** -1: not known. */
+      readonly leaderEpoch: number
+      readonly metadata: string | null
+    }[]
+  }[]
+}
+
+interface OffsetsOptions {
+  readonly requireStable?: boolean
+  /**
+   * Gets each group whose offsets can't be read, which is then left out, and null if the groups of some coordinator are missing. Without
+   * it, either is an error.
+   */
+  readonly onFailure?: (groupId: string | null, error: unknown) => void
+}
+
+export const UNSTABLE_OFFSET = -1
+
+/** Since it, several groups are asked for at once. */
+const SEVERAL_SINCE = 8
+/** Later versions name topics by id only. */
+const VERSION_MAX = 9
+const GROUPS_AT_ONCE = 100
+
+/** A node that says nothing for so long is down or cut off, and others coordinate its groups soon. */
+const NODE_SILENT_MS_MAX = 5_000
+
+/**
+ * By the names of the groups. Throws KafkaError, RequestError: transient while groups move between nodes. With `requireStable`, an offset
+ * that an open transaction may change is `UNSTABLE_OFFSET` (KIP-447).
+ */
+export async function allCommitted(cluster: Cluster, options: OffsetsOptions = {}): Promise<CommittedOfGroup[]> {
+  const { nodes } = await cluster.refresh([])
+  let failure: unknown
+  const asked = nodes.map((node) =>
+    unlessSilent(cluster, node, (connection) => committedAt(connection, node, options)).catch(
+      (error: unknown) => void (failure = error),
+    ),
+  )
+  const found = (await Promise.all(asked)).filter((one) => one !== undefined)
+  const lists = found.map(({ list }) => list)
+  // A user who may not describe the offsets topic can't tell whether a silent node coordinates groups.
+  const isUnproven = found.length < nodes.length && lists.some(({ isHidden }) => isHidden)
+  if (!isComplete(lists) || isUnproven || found.length === 0) {
+    const missing = 'some groups have no coordinator'
+    failure ??= new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, missing)
+    if (options.onFailure === undefined) throw failure
+    options.onFailure(null, failure)
+  }
+  const committed = found.flatMap((one) => one.committed)
+  return committed.toSorted((a, b) => (a.group < b.group ? -1 : 1))
+}
+
+/** Undefined if the node falls silent. While its responses keep coming, `ask` may take any time. */
+async function unlessSilent<T>(
+  cluster: Cluster,
+  node: NodeInfo,
+  ask: (connection: BrokerConnection) => Promise<T>,
+): Promise<T | undefined> {
+  const { timers } = cluster.env
+  const connection = await unlessSlow(timers, cluster.connectionTo(node), NODE_SILENT_MS_MAX)
+  if (connection === undefined) return undefined
+  const asked = ask(connection)
+  for (;;) {
+    const leftMs = NODE_SILENT_MS_MAX - connection.silentMs
+    const found = await unlessSlow(timers, asked, Math.max(SILENT_MS / 10, leftMs))
+    if (found !== undefined) return found
+    // On a slow network the responses may queue behind a large fetch.
+    if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node)) return undefined
+  }
+}
+
+async function committedAt(
+  connection: BrokerConnection,
+  node: NodeInfo,
+  options: OffsetsOptions,
+): Promise<{ readonly list: GroupsOfNode; readonly committed: readonly CommittedOfGroup[] }> {
+  await checkSeesAll(connection)
+  const list = await groupsOfNode(connection, node.id)
+  // Pipelined, so that the round trips do not add up.
+  const asked: Promise<CommittedOfGroup[]>[] = []
+  for (let i = 0; i < list.groups.length; i += GROUPS_AT_ONCE) {
+    const some = list.groups.slice(i, i + GROUPS_AT_ONCE)
+    const shared = some.filter(isShareGroup).map(({ groupId }) => groupId)
+    const others = some.filter((group) => !isShareGroup(group)).map(({ groupId }) => groupId)
+    if (shared.length > 0) asked.push(startOffsetsOf(connection, shared, options))
+    if (others.length > 0) asked.push(committedBy(connection, others, options))
+  }
+  return { list, committed: (await Promise.all(asked)).flat() }
+}
+
+const isShareGroup = ({ type }: ListedGroup): boolean => type === 'share'
+
+/** Whoever may not describe the cluster is told of those groups alone that it may describe, and not that there are others. */
+async function checkSeesAll(connection: BrokerConnection): Promise<void> {
+  const { clusterAuthorizedOperations: allowed } = await connection.request(describeCluster, () => ({
+    includeClusterAuthorizedOperations: true,
+  }))
+  if ((allowed & (1 << AclOperation.describe)) !== 0) return
+  throw new ClientError('refused', 'some groups may be hidden: this user needs the Describe ACL on the cluster')
+}
+
+/** Brokers before Kafka 3.0 take one group per request; those requests are pipelined. */
+async function fetchOffsets(connection: BrokerConnection, groupIds: readonly string[], requireStable: boolean) {
+  const wanted = groupIds.map((groupId) => ({ groupId, topics: null }))
+  if ((connection.versionOf(offsetFetch) ?? 0) < SEVERAL_SINCE) {
+    return Promise.all(
+      wanted.map(async (group) => {
+        const { topics, errorCode } = await connection.request(offsetFetch, () => ({ ...group, requireStable }))
+        return { groupId: group.groupId, topics, errorCode }
+      }),
+    )
+  }
+  const options = { versionMax: VERSION_MAX }
+  return [...(await connection.request(offsetFetch, () => ({ groups: wanted, requireStable }), options)).groups]
+}
+
+async function committedBy(
+  connection: BrokerConnection,
+  groupIds: readonly string[],
+  options: OffsetsOptions,
+): Promise<CommittedOfGroup[]> {
+  const { requireStable = false } = options
+  const isStrict = requireStable || options.onFailure !== undefined
+  const groups = await fetchOffsets(connection, groupIds, requireStable)
+  return readEach(groups, options, ({ groupId: group, topics, errorCode }) => {
+    throwIfError(errorCode, `offsets of group ${group}`)
+    for (const { name, partitions } of topics) {
+      for (const one of partitions) {
+        if (isStrict && stillExists(one) && !isUnstable(one))
+          throwIfError(one.errorCode, `offset of group ${group} in ${name}-${one.partitionIndex}`)
+      }
+    }
+    return {
+      group,
+      isShareGroup: false,
+      topics: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions
+          .filter((one) => one.committedOffset >= 0 || (requireStable && isUnstable(one)))
+          .map((one) => ({
+            partition: one.partitionIndex,
+            offset: isUnstable(one) ? UNSTABLE_OFFSET : one.committedOffset,
+            leaderEpoch: one.committedLeaderEpoch,
+            metadata: one.metadata,
+          })),
+      })),
+    }
+  })
+}
+
+async function startOffsetsOf(
+  connection: BrokerConnection,
+  groupIds: readonly string[],
+  options: OffsetsOptions,
+): Promise<CommittedOfGroup[]> {
+  const { groups } = await connection.request(describeShareGroupOffsets, () => ({
+    groups: groupIds.map((groupId) => ({ groupId, topics: null })),
+  }))
+  return readEach(groups, options, ({ groupId: group, topics, errorCode, errorMessage }) => {
+    throwIfError(errorCode, `offsets of share group ${group}`, errorMessage)
+    return {
+      group,
+      isShareGroup: true,
+      topics: topics.map(({ topicName: name, partitions }) => ({
+        name,
+        partitions: partitions.filter(stillExists).flatMap((one) => {
+          const { partitionIndex: partition, startOffset: offset, leaderEpoch } = one
+          const context = `offset of share group ${group} in ${name}-${partition}`
+          throwIfError(one.errorCode, context, one.errorMessage)
+          return offset < 0 ? [] : [{ partition, offset, leaderEpoch, metadata: null }]
+        }),
+      })),
+    }
+  })
+}
+
+/** `read` throws KafkaError for a group whose offsets can't be read. */
+function readEach<Group extends { readonly groupId: string; readonly errorCode: number }>(
+  groups: readonly Group[],
+  { onFailure }: OffsetsOptions,
+  read: (group: Group) => CommittedOfGroup,
+): CommittedOfGroup[] {
+  return groups.filter(stillExists).flatMap((group) => {
+    try {
+      return [read(group)]
+    } catch (error) {
+      if (onFailure === undefined || !(error instanceof KafkaError)) throw error
+      onFailure(group.groupId, error)
+      return []
+    }
+  })
+}
+
+const isUnstable = ({ errorCode }: { readonly errorCode: number }): boolean =>
+  errorCode === ErrorCode.UNSTABLE_OFFSET_COMMIT
+
+/** A group or a topic may be deleted between two requests. */
+const stillExists = ({ errorCode }: { readonly errorCode: number }): boolean =>
+  errorCode !== ErrorCode.GROUP_ID_NOT_FOUND &&
+  errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION &&
+  errorCode !== ErrorCode.UNKNOWN_TOPIC_ID

@@ -1,0 +1,127 @@
+// Configuration of topics, nodes and groups: read and change.
+
+import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
+import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
+import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
+import { KafkaError, throwIfError } from '../client-error.ts'
+import { atController } from './topics.ts'
+import type { Cluster } from '../cluster.ts'
+
+export interface ConfigResource {
+  readonly type: 'topic' | 'broker' | 'group'
+  /** A topic's name, a group id, or a node id (empty: the default of all nodes). */
+  readonly name: string
+}
+
+export interface ConfigEntry {
+  readonly name: string
+  /** Null for a sensitive one. */
+  readonly value: string | null
+  readonly readOnly: boolean
+  readonly isDefault: boolean
+  readonly source: ConfigOrigin
+}
+
+export type ConfigOrigin =
+  | 'unknown'
+  | 'topic'
+  | 'group'
+  | 'node'
+  | 'default of all nodes'
+  | 'file or flags'
+  | 'built in'
+
+/** By Kafka's number (`ConfigSource`). */
+const SOURCES: readonly ConfigOrigin[] = [
+  'unknown',
+  'topic',
+  'node',
+  'default of all nodes',
+  'file or flags',
+  'built in',
+  'unknown',
+  'unknown',
+  'group',
+]
+const TYPES = { topic: 2, broker: 4, group: 32 } as const
+const SET = 0
+const DELETE = 1
+const TOPICS_AT_ONCE = 200
+
+/** Sorted by name. Throws KafkaError, RequestError. */
+export async function describeConfig(cluster: Cluster, { type, name }: ConfigResource): Promise<ConfigEntry[]> {
+  return (await describeSome(cluster, type, [name], false)).flatMap(({ entries }) => entries)
+}
+
+/** By topic. A topic that does not exist is left out, and one that the broker refuses has the error. Throws KafkaError, RequestError. */
+export async function configsOfTopics(
+  cluster: Cluster,
+  topics: readonly string[],
+): Promise<Map<string, ConfigEntry[] | KafkaError>> {
+  const found = new Map<string, ConfigEntry[] | KafkaError>()
+  for (let at = 0; at < topics.length; at += TOPICS_AT_ONCE) {
+    const names = topics.slice(at, at + TOPICS_AT_ONCE)
+    for (const { name, error, entries } of await describeSome(cluster, 'topic', names, true)) {
+      if (error?.code !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) found.set(name, error ?? entries)
+    }
+  }
+  return found
+}
+
+/** With `returnsErrors`, it throws only if every resource has a transient error. */
+function describeSome(
+  cluster: Cluster,
+  type: ConfigResource['type'],
+  names: readonly string[],
+  returnsErrors: boolean,
+): Promise<{ name: string; error: KafkaError | undefined; entries: ConfigEntry[] }[]> {
+  return atController(cluster, true, async (connection) => {
+    const { results } = await connection.request(describeConfigs, () => ({
+      resources: names.map((resourceName) => ({ resourceType: TYPES[type], resourceName, configurationKeys: null })),
+    }))
+    const isUnavailable = results.every(
+      ({ errorCode }) => isRetriable(errorCode) && errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+    )
+    return results.map(({ resourceName, errorCode, errorMessage, configs }) => {
+      const context = `configuration of ${type} ${resourceName}`
+      const error = errorCode === ErrorCode.NONE ? undefined : new KafkaError(errorCode, context, errorMessage)
+      if (error !== undefined && (isUnavailable || !returnsErrors)) throw error
+      const entries = configs.map(({ name, value, readOnly, configSource }) => {
+        const source = SOURCES[configSource] ?? 'unknown'
+        return { name, value, readOnly, isDefault: source !== type && source !== 'node', source }
+      })
+      return { name: resourceName, error, entries: entries.toSorted((a, b) => (a.name < b.name ? -1 : 1)) }
+    })
+  })
+}
+
+/**
+ * Sets the configs with a value, and returns those with null to their default; all or none. Throws KafkaError,
+ * RequestError.
+ */
+export async function alterConfig(
+  cluster: Cluster,
+  resource: ConfigResource,
+  changes: Readonly<Record<string, string | null>>,
+): Promise<void> {
+  await atController(cluster, true, async (connection) => {
+    const answer = await connection.request(incrementalAlterConfigs, () => ({
+      resources: [
+        {
+          resourceType: TYPES[resource.type],
+          resourceName: resource.name,
+          configs: Object.entries(changes).map(([name, value]) => ({
+            name,
+            configOperation: value === null ? DELETE : SET,
+            value,
+          })),
+        },
+      ],
+      validateOnly: false,
+    }))
+    for (const { errorCode, errorMessage } of answer.responses) {
+      const { type, name } = resource
+      throwIfError(errorCode, `configs of ${name === '' ? 'all brokers' : `${type} ${name}`}`, errorMessage)
+    }
+  })
+}

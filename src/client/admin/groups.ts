@@ -1,0 +1,190 @@
+// Administration of groups of every type: list, describe, offsets and lag, delete.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
+import { KafkaError, throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { Coordinator } from '../coordinator.ts'
+import { type DescribedGroup, describeGroupsAt } from './group-descriptions.ts'
+import { groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
+import { fetchCommitted } from '../consumer/group-offsets.ts'
+import { findOffsets, keyOf, lagBehind, type TopicPartition } from '../partition-offsets.ts'
+import { repeatedChange } from './repeated-change.ts'
+import { retrying } from '../retrying.ts'
+import type { QueueProgress } from '../share/admin-share-offsets.ts'
+
+export interface GroupProgress extends TopicPartition {
+  /** The next offset to read; null: none is committed, so a member begins where its `auto.offset.reset` says. */
+  readonly committed: number | null
+  /** The partition's high watermark; null where the partition is gone. */
+  readonly end: number | null
+  /** Without markers and aborted records; null if either offset is null. */
+  readonly lag: number | null
+  /** Only without a committed offset: see `UncommittedPartition`. */
+  readonly retained?: number | null
+}
+
+/** Its lag is unknown, because only the consumer knows where it starts. The figures are null while it has no leader. */
+export interface UncommittedPartition extends TopicPartition {
+  readonly end: number | null
+  /** The high watermark minus the log start offset: the upper bound of the lag. */
+  readonly retained: number | null
+}
+
+/** Of every node, sorted by id. While a coordinator moves it asks again, so that none is missing. */
+export async function listAllGroups(cluster: Cluster): Promise<ListedGroup[]> {
+  const timeoutMs = cluster.requestTimeoutMs
+  return retrying(cluster, { timeoutMs }, async () => {
+    const { nodes } = await cluster.refresh([])
+    const lists = await Promise.all(nodes.map(async (node) => groupsOfNode(await cluster.connectionTo(node), node.id)))
+    if (!isComplete(lists)) {
+      throw new KafkaError(ErrorCode.COORDINATOR_NOT_AVAILABLE, 'some groups have no coordinator')
+    }
+    const groups = new Map(lists.flatMap((list) => list.groups.map((one) => [one.groupId, one])))
+    return [...groups.values()].toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1))
+  })
+}
+
+/**
+ * A group that does not exist has the state `Dead`, or is a KafkaError `GROUP_ID_NOT_FOUND`, as the broker's version
+ * has it.
+ */
+export async function describeGroup(
+  cluster: Cluster,
+  groupId: string,
+  coordinator = new Coordinator(cluster, groupId),
+): Promise<DescribedGroup> {
+  const timeoutMs = cluster.requestTimeoutMs
+  return coordinator.call({ timeoutMs }, async (connection) => {
+    const group = (await describeGroupsAt(connection, [groupId])).get(groupId)
+    if (group === undefined) throw new KafkaError(ErrorCode.GROUP_ID_NOT_FOUND, `group ${groupId}`)
+    if (group instanceof KafkaError) throw group
+    return group
+  })
+}
+
+/** Undefined if there is no such group. */
+export async function findGroup(cluster: Cluster, groupId: string): Promise<DescribedGroup | undefined> {
+  try {
+    const group = await describeGroup(cluster, groupId)
+    return group.state === 'Dead' ? undefined : group
+  } catch (error) {
+    if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return undefined
+    throw error
+  }
+}
+
+/** Where the group stands in every partition of the topics that it has committed offsets or assignments in, sorted. */
+export async function groupProgress(
+  cluster: Cluster,
+  { groupId, members }: Pick<DescribedGroup, 'groupId' | 'members'>,
+): Promise<GroupProgress[]> {
+  const coordinator = new Coordinator(cluster, groupId)
+  const committed = await fetchCommitted(coordinator, groupId, null, cluster.requestTimeoutMs)
+  const assigned = members.flatMap(({ assignment }) => assignment)
+  const uncommitted = await uncommittedPartitions(cluster, committed, assigned)
+  const ends = await findOffsets(
+    cluster,
+    (await existingOf(cluster, committed)).map(({ topic, partition, offset }) => ({
+      topic,
+      partition,
+      at: 'end',
+      lagFrom: offset,
+    })),
+  )
+  const endOf = new Map(ends.map((end) => [keyOf(end), end]))
+  return [
+    ...committed.map(({ topic, partition, offset }): GroupProgress => {
+      const end = endOf.get(keyOf({ topic, partition }))
+      const lag = end === undefined ? null : lagBehind(end, offset)
+      return { topic, partition, committed: offset, end: end?.offset ?? null, lag }
+    }),
+    ...uncommitted.map((one): GroupProgress => ({ ...one, committed: null, lag: null })),
+  ].toSorted(byPlace)
+}
+
+/** The partitions without an offset, among those of the topics that have a committed or an assigned partition. */
+export async function uncommittedPartitions(
+  cluster: Cluster,
+  committed: readonly TopicPartition[],
+  assigned: readonly TopicPartition[],
+): Promise<UncommittedPartition[]> {
+  const topics = [...new Set([...committed, ...assigned].map(({ topic }) => topic))]
+  await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () => cluster.refresh(topics))
+  const partitions = partitionsWithoutCommit(
+    committed,
+    assigned,
+    (topic) => cluster.topic(topic)?.partitions.length ?? 0,
+  )
+  const led = partitions.filter((at) => cluster.leaderOf(at.topic, at.partition) !== undefined)
+  const find = async (at: 'beginning' | 'end'): Promise<ReadonlyMap<string, number>> => {
+    const found = await findOffsets(
+      cluster,
+      led.map((one) => ({ ...one, at })),
+    )
+    return new Map(found.map((one) => [keyOf(one), one.offset]))
+  }
+  const starts = await find('beginning')
+  const ends = await find('end')
+  return partitions.map((at) => {
+    const [start, end] = [starts.get(keyOf(at)), ends.get(keyOf(at))]
+    const retained = start === undefined || end === undefined ? null : Math.max(0, end - start)
+    return { ...at, end: end ?? null, retained }
+  })
+}
+
+/** As `uncommittedPartitions`, for a caller that knows the topics. A topic that is gone has 0 partitions. */
+export function partitionsWithoutCommit(
+  committed: readonly TopicPartition[],
+  assigned: readonly TopicPartition[],
+  partitionCount: (topic: string) => number,
+): TopicPartition[] {
+  const byName = Map.groupBy(committed, ({ topic }) => topic)
+  const topics = new Set([...byName.keys(), ...assigned.map(({ topic }) => topic)])
+  return [...topics].flatMap((topic) => {
+    const known = new Set(byName.get(topic)?.map(({ partition }) => partition))
+    return Array.from({ length: partitionCount(topic) }, (_, partition) => ({ topic, partition })).filter(
+      ({ partition }) => !known.has(partition),
+    )
+  })
+}
+
+/** A partition for which a share group has no state. */
+export function unstartedQueue({ topic, partition }: TopicPartition): QueueProgress {
+  return {
+    topic,
+    partition,
+    startOffset: null,
+    lag: null,
+    inFlight: null,
+    redelivered: null,
+    archived: null,
+    deadLettered: null,
+    deadLetterError: null,
+  }
+}
+
+/** Those that there are still. */
+export async function existingOf<T extends TopicPartition>(cluster: Cluster, partitions: readonly T[]): Promise<T[]> {
+  await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+    cluster.refresh([...new Set(partitions.map(({ topic }) => topic))]),
+  )
+  return partitions.filter(({ topic, partition }) => partition < (cluster.topic(topic)?.partitions.length ?? 0))
+}
+
+/** In the order of topic names (by code unit), then of partitions. */
+export function byPlace(a: TopicPartition, b: TopicPartition): number {
+  return a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1
+}
+
+/** The group must have no members. */
+export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
+  const coordinator = new Coordinator(cluster, groupId)
+  const remove = async (connection: BrokerConnection): Promise<void> => {
+    const answer = await connection.request(deleteGroups, () => ({ groupsNames: [groupId] }))
+    for (const { errorCode } of answer.results) throwIfError(errorCode, `delete group ${groupId}`)
+  }
+  const timeoutMs = cluster.requestTimeoutMs
+  await coordinator.call({ timeoutMs }, repeatedChange('GROUP_ID_NOT_FOUND', remove))
+}

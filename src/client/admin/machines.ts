@@ -1,0 +1,18 @@
+// Which nodes are shards of one machine, as Chronik's DescribeCluster reports it.
+
+import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
+import { throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import { retrying } from '../retrying.ts'
+
+/** The name of each live node's machine. */
+export function describeMachines(cluster: Cluster): Promise<ReadonlyMap<number, string>> {
+  return retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, async () => {
+    const connection = await cluster.anyConnection()
+    const { errorCode, errorMessage, brokers } = await connection.request(describeCluster, () => ({
+      includeClusterAuthorizedOperations: false,
+    }))
+    throwIfError(errorCode, 'describing the cluster', errorMessage)
+    return new Map(brokers.map(({ brokerId, machine }) => [brokerId, machine ?? String(brokerId)]))
+  })
+}

@@ -1,0 +1,52 @@
+// Starts and lists partition reassignments (KIP-455).
+
+import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
+import { listPartitionReassignments } from '../../protocol/messages/list-partition-reassignments.ts'
+import { atController } from './topics.ts'
+import { throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+
+export interface PartitionTarget {
+  readonly partition: number
+  /** The preferred leader first. */
+  readonly replicas: readonly number[]
+}
+
+/** Resolves when the targets are recorded. Throws a KafkaError for the first partition that was refused; others may be moving. */
+export async function reassignPartitions(
+  cluster: Cluster,
+  topic: string,
+  targets: readonly PartitionTarget[],
+): Promise<void> {
+  const partitions = targets.map(({ partition, replicas }) => ({ partitionIndex: partition, replicas }))
+  await atController(cluster, true, async (connection) => {
+    const response = await connection.request(alterPartitionReassignments, () => ({
+      timeoutMs: cluster.requestTimeoutMs,
+      topics: [{ name: topic, partitions }],
+    }))
+    throwIfError(response.errorCode, `reassigning ${topic}`, response.errorMessage)
+    for (const one of response.responses.flatMap((each) => each.partitions)) {
+      throwIfError(one.errorCode, `reassigning ${topic}-${one.partitionIndex}`, one.errorMessage)
+    }
+  })
+}
+
+/** The targets of the partitions that are being reassigned, by topic. */
+export function listReassignments(cluster: Cluster): Promise<ReadonlyMap<string, readonly PartitionTarget[]>> {
+  return atController(cluster, true, async (connection) => {
+    const response = await connection.request(listPartitionReassignments, () => ({
+      timeoutMs: cluster.requestTimeoutMs,
+      topics: null,
+    }))
+    throwIfError(response.errorCode, 'listing reassignments', response.errorMessage)
+    return new Map(
+      response.topics.map(({ name, partitions }) => [
+        name,
+        partitions.map(({ partitionIndex, replicas, removingReplicas }) => ({
+          partition: partitionIndex,
+          replicas: replicas.filter((nodeId) => !removingReplicas.includes(nodeId)),
+        })),
+      ]),
+    )
+  })
+}

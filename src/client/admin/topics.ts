@@ -1,0 +1,257 @@
+// Administration of topics: list, describe, create, grow, delete, and deleting records. Each call asks the node that
+// can do it, and again after a passing failure; KafkaError says what the broker refuses, RequestError that it can't
+// be reached.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { createPartitions } from '../../protocol/messages/create-partitions.ts'
+import { createTopics } from '../../protocol/messages/create-topics.ts'
+import { deleteRecords } from '../../protocol/messages/delete-records.ts'
+import { deleteTopics } from '../../protocol/messages/delete-topics.ts'
+import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
+import type { Cluster, TopicInfo } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { byLeader, byTopic, type TopicPartition } from '../partition-offsets.ts'
+import { repeatedChange } from './repeated-change.ts'
+import { retrying } from '../retrying.ts'
+
+/** Why a node refuses DeleteRecords with POLICY_VIOLATION; that response has no message. */
+const COMPACTED = 'The topic is compacted; records can be deleted only if its cleanup.policy includes delete.'
+
+export interface NewTopic {
+  readonly name: string
+  /** -1: the broker's num.partitions. */
+  readonly partitions?: number
+  /** -1: the broker's default.replication.factor. */
+  readonly replicationFactor?: number
+  readonly configs?: Readonly<Record<string, string>>
+}
+
+export interface CreatedTopic {
+  readonly name: string
+  readonly topicId: string
+  /** -1 where the broker does not say. */
+  readonly partitions: number
+  readonly replicationFactor: number
+}
+
+/** All topics, sorted by name, internal ones too. */
+export async function listTopics(cluster: Cluster): Promise<TopicInfo[]> {
+  const timeoutMs = cluster.requestTimeoutMs
+  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh('all'))
+  return topics.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+/** In the order asked. A missing topic is a KafkaError `UNKNOWN_TOPIC_OR_PARTITION` at once. */
+export async function describeTopics(cluster: Cluster, names: readonly string[]): Promise<TopicInfo[]> {
+  const timeoutMs = cluster.requestTimeoutMs
+  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh(names))
+  return names.map((name) => {
+    const topic = topics.find((found) => found.name === name)
+    const code = topic?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+    if (topic === undefined || code !== 0) throw new KafkaError(code, `topic ${name}`)
+    return topic
+  })
+}
+
+export interface ChangeOptions {
+  /** An attempt with an unknown outcome is repeated, and counts as success if it has taken effect. Default: its error is thrown. */
+  readonly repeat?: boolean
+}
+
+export async function createTopic(
+  cluster: Cluster,
+  topic: NewTopic,
+  options: ChangeOptions & { readonly validateOnly?: boolean } = {},
+): Promise<CreatedTopic> {
+  const { name, partitions = -1, replicationFactor = -1, configs = {} } = topic
+  const replaced = cluster.replacingTopic(name)
+  const create = async (connection: BrokerConnection) => {
+    const response = await connection.request(createTopics, () => ({
+      topics: [
+        {
+          name,
+          numPartitions: partitions,
+          replicationFactor,
+          assignments: [],
+          configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
+        },
+      ],
+      timeoutMs: cluster.requestTimeoutMs,
+      validateOnly: options.validateOnly ?? false,
+    }))
+    return checked(response.topics[0], `create topic ${name}`)
+  }
+  const answer =
+    options.repeat === true
+      ? ((await atController(cluster, true, repeatedChange('TOPIC_ALREADY_EXISTS', create))) ??
+        (await foundAsCreated(cluster, topic)))
+      : await atController(cluster, false, create)
+  const { topicId, numPartitions } = answer
+  if (options.validateOnly !== true) replaced(topicId)
+  return { name, topicId, partitions: numPartitions, replicationFactor: answer.replicationFactor }
+}
+
+/** A topic with another layout or other configs is somebody else's. */
+async function foundAsCreated(
+  cluster: Cluster,
+  { name, partitions = -1, replicationFactor = -1, configs = {} }: NewTopic,
+): Promise<{ topicId: string; numPartitions: number; replicationFactor: number }> {
+  // The node that responds may not have heard of the topic yet.
+  const [found] = await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+    describeTopics(cluster, [name]),
+  )
+  const { topicId, partitions: all } = found!
+  const replicas = all[0]?.replicas.length ?? 0
+  const hasLayout = [-1, all.length].includes(partitions) && [-1, replicas].includes(replicationFactor)
+  if (!hasLayout || !(await hasConfigs(cluster, name, configs))) {
+    throw new KafkaError(ErrorCode.TOPIC_ALREADY_EXISTS, `create topic ${name}`)
+  }
+  return { topicId, numPartitions: all.length, replicationFactor: replicas }
+}
+
+const TOPIC_RESOURCE = 2
+
+/** False also if the caller may not describe them. */
+async function hasConfigs(
+  cluster: Cluster,
+  resourceName: string,
+  wanted: NonNullable<NewTopic['configs']>,
+): Promise<boolean> {
+  const configurationKeys = Object.keys(wanted)
+  if (configurationKeys.length === 0) return true
+  const { results } = await atController(cluster, true, (connection) =>
+    connection.request(describeConfigs, () => ({
+      resources: [{ resourceType: TOPIC_RESOURCE, resourceName, configurationKeys }],
+    })),
+  )
+  const found = new Map(results[0]?.configs.map(({ name, value }) => [name, value]))
+  return configurationKeys.every((key) => found.get(key) === wanted[key])
+}
+
+/** Up to `count` partitions in all. */
+export async function growTopic(
+  cluster: Cluster,
+  name: string,
+  count: number,
+  { repeat = false }: ChangeOptions = {},
+): Promise<void> {
+  const grow = async (connection: BrokerConnection) => {
+    const response = await connection.request(createPartitions, () => ({
+      topics: [{ name, count, assignments: null }],
+      timeoutMs: cluster.requestTimeoutMs,
+      validateOnly: false,
+    }))
+    return checked(response.results[0], `add partitions to topic ${name}`)
+  }
+  const attempt = repeat ? repeatedChange('INVALID_PARTITIONS', grow) : grow
+  if ((await atController(cluster, repeat, attempt)) !== undefined) return
+  const [found] = await describeTopics(cluster, [name])
+  // The count was refused for another reason, which one more request tells.
+  if (found!.partitions.length !== count) await atController(cluster, false, grow)
+}
+
+/** Since it, topics may be named by id, and names are nullable. */
+const DELETE_STATES_SINCE = 6
+
+/** Only a deletion by id is repeated: by then the name may be another topic's. */
+export async function deleteTopic(
+  cluster: Cluster,
+  name: string,
+  { repeat = false }: ChangeOptions = {},
+): Promise<void> {
+  const topicId = repeat ? await deletableId(cluster, name) : ZERO_UUID
+  const isById = topicId !== ZERO_UUID
+  const replaced = cluster.replacingTopic(name)
+  const remove = async (connection: BrokerConnection) => {
+    const response = await connection.request(deleteTopics, (version) => ({
+      ...(version < DELETE_STATES_SINCE
+        ? { topicNames: [name] }
+        : { topics: [{ name: isById ? null : name, topicId }] }),
+      timeoutMs: cluster.requestTimeoutMs,
+    }))
+    return checked(response.responses[0], `delete topic ${name}`)
+  }
+  await atController(cluster, isById, isById ? repeatedChange('UNKNOWN_TOPIC_ID', remove) : remove)
+  replaced()
+}
+
+/** The zero id if the responding node does not know the topic; the controller then decides by name. */
+async function deletableId(cluster: Cluster, name: string): Promise<string> {
+  const timeoutMs = cluster.requestTimeoutMs
+  const { topics } = await retrying(cluster, { timeoutMs }, () => cluster.refresh([name]))
+  return topics.find((topic) => topic.name === name && topic.errorCode === 0)?.topicId ?? ZERO_UUID
+}
+
+/**
+ * Deletes the records below `offset` (-1: all that are committed now); resolves with the new log starts, in the order
+ * asked.
+ */
+export async function deleteRecordsBefore(
+  cluster: Cluster,
+  partitions: readonly (TopicPartition & { readonly offset: number })[],
+): Promise<(TopicPartition & { readonly logStart: number })[]> {
+  const timeoutMs = cluster.requestTimeoutMs
+  return retrying(cluster, { timeoutMs }, async () => {
+    const done: (TopicPartition & { readonly logStart: number })[] = []
+    for (const [node, wanted] of await byLeader(cluster, partitions)) {
+      const connection = await cluster.connectionTo(node)
+      const answer = await connection.request(deleteRecords, () => ({
+        topics: byTopic(wanted).map(([name, list]) => ({
+          name,
+          partitions: list.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
+        })),
+        timeoutMs,
+      }))
+      for (const { name, partitions: results } of answer.topics) {
+        for (const { partitionIndex, errorCode, lowWatermark } of results) {
+          if (errorCode !== 0) await cluster.refresh([name])
+          const cause = errorCode === ErrorCode.POLICY_VIOLATION ? COMPACTED : undefined
+          throwIfError(errorCode, `delete records of ${name}-${partitionIndex}`, cause)
+          done.push({ topic: name, partition: partitionIndex, logStart: lowWatermark })
+        }
+      }
+    }
+    return done
+  })
+}
+
+/** Calls the controller until it works; looks for another where the one known is none any more. */
+export async function atController<T>(
+  cluster: Cluster,
+  repeatable: boolean,
+  attempt: (connection: BrokerConnection) => Promise<T>,
+): Promise<T> {
+  const timeoutMs = cluster.requestTimeoutMs
+  const limits = { timeoutMs, repeatable, final: 'UNKNOWN_TOPIC_OR_PARTITION' as const }
+  let elsewhere = false
+  let attempts = 0
+  const ask = async (): Promise<T> => {
+    attempts++
+    try {
+      return await attempt(await cluster.controllerConnection(elsewhere))
+    } catch (error) {
+      cluster.forgetController()
+      elsewhere = !elsewhere
+      throw error
+    }
+  }
+  try {
+    return await retrying(cluster, limits, ask)
+  } catch (error) {
+    // A controller that hangs uses up the whole time with one attempt, and has a successor by now.
+    const hasHung = attempts === 1 && error instanceof RequestError && error.fault === 'timed-out'
+    if (!repeatable || !hasHung) throw error
+    return retrying(cluster, limits, ask)
+  }
+}
+
+function checked<T extends { readonly errorCode: number; readonly errorMessage: string | null }>(
+  result: T | undefined,
+  context: string,
+): T {
+  if (result === undefined) throw new KafkaError(ErrorCode.UNKNOWN_SERVER_ERROR, context)
+  throwIfError(result.errorCode, context, result.errorMessage)
+  return result
+}

@@ -1,0 +1,81 @@
+// Administration of users: list them, give them a password, remove them (KIP-554).
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'
+import { describeUserScramCredentials } from '../../protocol/messages/describe-user-scram-credentials.ts'
+import {
+  saltedForAll,
+  SCRAM_MECHANISMS,
+  type ScramMechanism,
+  scramMechanismOf,
+} from '../../security/sasl/scram-credential.ts'
+import { atController } from './topics.ts'
+import { KafkaError, throwIfError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { repeatedChange } from './repeated-change.ts'
+
+export interface ListedUser {
+  readonly name: string
+  readonly mechanisms: readonly ScramMechanism[]
+}
+
+/** Sorted by name. Throws KafkaError, RequestError. */
+export function listUsers(cluster: Cluster): Promise<ListedUser[]> {
+  return atController(cluster, true, async (connection) => {
+    const answer = await connection.request(describeUserScramCredentials, () => ({ users: null }))
+    throwIfError(answer.errorCode, 'list of users', answer.errorMessage)
+    const users = answer.results.map(({ user: name, credentialInfos }) => ({
+      name,
+      mechanisms: credentialInfos
+        .map(({ mechanism }) => scramMechanismOf(mechanism))
+        .filter((mechanism) => mechanism !== undefined)
+        .toSorted(),
+    }))
+    return users.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  })
+}
+
+/** For every mechanism, whether the user is there or not. The password itself is not sent. Throws KafkaError, RequestError. */
+export async function setPassword(cluster: Cluster, name: string, password: string): Promise<void> {
+  const upsertions = saltedForAll(password, (bytes) => cluster.env.random.bytes(bytes)).map(
+    ({ mechanism, ...salted }) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number, ...salted }),
+  )
+  await alter(cluster, name, { upsertions, deletions: [] })
+}
+
+/** KafkaError `RESOURCE_NOT_FOUND`: there is no such user. Throws KafkaError, RequestError. */
+export async function removeUser(cluster: Cluster, name: string): Promise<void> {
+  const user = (await listUsers(cluster)).find((one) => one.name === name)
+  if (user === undefined) throw new KafkaError(ErrorCode.RESOURCE_NOT_FOUND, `user ${name}`)
+  const deletions = user.mechanisms.map((mechanism) => ({ name, mechanism: SCRAM_MECHANISMS[mechanism].number }))
+  await alter(cluster, name, { upsertions: [], deletions })
+}
+
+type Changes = Parameters<typeof alterUserScramCredentials.request.encode>[0]
+
+/** All in one request, so that nothing is half done. Apache Kafka takes one change of a user at a time. */
+async function alter(cluster: Cluster, name: string, changes: Changes): Promise<void> {
+  try {
+    await alterAtOnce(cluster, name, changes)
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.error !== 'DUPLICATE_RESOURCE') throw error
+    const { deletions, upsertions } = changes
+    for (const one of deletions) {
+      await alterAtOnce(cluster, name, { deletions: [one], upsertions: [] })
+    }
+    for (const one of upsertions) {
+      await alterAtOnce(cluster, name, { deletions: [], upsertions: [one] })
+    }
+  }
+}
+
+function alterAtOnce(cluster: Cluster, name: string, changes: Changes): Promise<void> {
+  const change = async (connection: BrokerConnection): Promise<void> => {
+    const { results } = await connection.request(alterUserScramCredentials, () => changes)
+    for (const { errorCode, errorMessage } of results) {
+      throwIfError(errorCode, `user ${name}`, errorMessage)
+    }
+  }
+  return atController(cluster, true, repeatedChange('RESOURCE_NOT_FOUND', change))
+}

@@ -1,0 +1,196 @@
+// An incremental fetch session with one node (KIP-227), by topic ids (KIP-516). Of thousands of partitions a request names only those
+// whose place has changed, and an answer only those that have something new. A topic that is created again is another one to it.
+
+import type { NetAddress } from '../../env/network.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import type { RequestInputOf, ResponseOf } from '../../protocol/message.ts'
+import { fetch } from '../../protocol/messages/fetch.ts'
+import { ZERO_UUID } from '../../protocol/schema.ts'
+import { KafkaError, RequestError, throwIfError } from '../client-error.ts'
+import type { Cluster, RequestLane } from '../cluster.ts'
+import type { ConsumerOptions } from './consumer-options.ts'
+
+export interface FetchPlace {
+  readonly topicId: string
+  /**
+   * Allows fetching by name from brokers before Kafka 3.1. They do not check `topicId`, so the caller must notice a recreated topic
+   * from the metadata.
+   */
+  readonly topic?: string
+  readonly partition: number
+  readonly offset: number
+  /** Of what was read before `offset`, so that the leader can tell where its log is another one; -1: not known. */
+  readonly lastEpoch: number
+  /** Of the leader, as far as known; -1: whichever it has. */
+  readonly leaderEpoch: number
+}
+
+export interface FetchedPlace {
+  /** As it was asked for. */
+  readonly place: FetchPlace
+  readonly errorCode: number
+  readonly highWatermark: number
+  /** -1 with an error. */
+  readonly logStart: number
+  /** The leader's log has other records than what was read before: nothing was read. */
+  readonly isOther: boolean
+  /** With `isOther`: the logs differ from this offset on, at the latest. */
+  readonly divergesAt?: number
+  /** The broker has checked the topic id. */
+  readonly isById?: boolean
+  /** Batches as they came; the last one may be cut. */
+  readonly bytes: Uint8Array
+}
+
+export interface SessionAnswer {
+  /** Those that are not here had nothing new. */
+  readonly partitions: readonly FetchedPlace[]
+  /** A quota was used up, so it says nothing of any partition. */
+  readonly isThrottled: boolean
+}
+
+type FetchLimits = Pick<ConsumerOptions, 'fetchWaitMs' | 'fetchBytesMin' | 'fetchBytesMax' | 'partitionBytesMax'>
+
+const ANSWER_GRACE_MS = 10_000
+const DIVERGENCE_SINCE = 12
+const TOPIC_IDS_SINCE = 13
+const EPOCH_MAX = 0x7fff_ffff
+const OVER: readonly number[] = [
+  ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+  ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+  ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR,
+]
+
+export class FetchSession {
+  readonly #cluster: Cluster
+  readonly #at: { readonly node: NetAddress; readonly lane: RequestLane }
+  /** 0: there is none. */
+  #id = 0
+  #epoch = 0
+  /** What the node knows, by `placeKey`. */
+  #told = new Map<string, FetchPlace>()
+
+  constructor(cluster: Cluster, at: { readonly node: NetAddress; readonly lane: RequestLane }) {
+    this.#cluster = cluster
+    this.#at = at
+  }
+
+  /** `places` by `placeKey`: all that are wanted from here on. One at a time. Throws KafkaError, RequestError. */
+  async fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
+    try {
+      return await this.#fetch(places, limits)
+    } catch (error) {
+      const hadSession = this.#id !== 0
+      this.#forget()
+      // The node needed the slot, or has started anew.
+      const isOver = hadSession && error instanceof KafkaError && OVER.includes(error.code)
+      if (!isOver) throw error
+      return this.#fetch(places, limits)
+    }
+  }
+
+  async #fetch(places: ReadonlyMap<string, FetchPlace>, limits: FetchLimits): Promise<SessionAnswer> {
+    const connection = await this.#cluster.connectionTo(this.#at.node, this.#at.lane)
+    const all = [...places.values()]
+    const versionMax = all.some(({ topicId }) => topicId === ZERO_UUID) ? TOPIC_IDS_SINCE - 1 : Infinity
+    const version = connection.versionOf(fetch, versionMax) ?? 0
+    const isByName = version < TOPIC_IDS_SINCE
+    if (version < DIVERGENCE_SINCE || (isByName && all.some(({ topic }) => topic === undefined))) {
+      throw new RequestError('unsupported', 'the node is too old: it does not support topic ids')
+    }
+    const changed = [...places].filter(([key, place]) => !isSamePlace(this.#told.get(key), place))
+    const gone = [...this.#told].filter(([key]) => !places.has(key))
+    // Where the answer does not come, the session is forgotten.
+    for (const [key, place] of changed) this.#told.set(key, place)
+    for (const [key] of gone) this.#told.delete(key)
+    const answer = await connection.request(fetch, () => this.#request(changed, gone, limits), {
+      timeoutMs: limits.fetchWaitMs + ANSWER_GRACE_MS,
+      versionMax,
+    })
+    throwIfError(answer.errorCode, 'fetch')
+    const partitions = fetchedOf(isByName ? withTopicIds(answer, this.#told) : answer, this.#told)
+    this.#id = answer.sessionId
+    if (this.#id === 0) this.#forget()
+    else this.#epoch = this.#epoch === EPOCH_MAX ? 1 : this.#epoch + 1
+    return { partitions, isThrottled: answer.throttleTimeMs > 0 }
+  }
+
+  #request(
+    changed: readonly (readonly [string, FetchPlace])[],
+    gone: readonly (readonly [string, FetchPlace])[],
+    limits: FetchLimits,
+  ): RequestInputOf<typeof fetch> {
+    const byTopic = Map.groupBy(changed, ([, place]) => topicKey(place))
+    const goneByTopic = Map.groupBy(gone, ([, place]) => topicKey(place))
+    return {
+      maxWaitMs: limits.fetchWaitMs,
+      minBytes: limits.fetchBytesMin,
+      maxBytes: limits.fetchBytesMax,
+      sessionId: this.#id,
+      sessionEpoch: this.#epoch,
+      topics: Array.from(byTopic.values(), (places) => ({
+        ...topicOf(places[0]![1]),
+        partitions: places.map(([, { partition, offset, lastEpoch, leaderEpoch }]) => ({
+          partition,
+          fetchOffset: offset,
+          lastFetchedEpoch: lastEpoch,
+          currentLeaderEpoch: leaderEpoch,
+          partitionMaxBytes: limits.partitionBytesMax,
+        })),
+      })),
+      forgottenTopicsData: Array.from(goneByTopic.values(), (places) => ({
+        ...topicOf(places[0]![1]),
+        partitions: places.map(([, { partition }]) => partition),
+      })),
+    }
+  }
+
+  #forget(): void {
+    this.#id = 0
+    this.#epoch = 0
+    this.#told = new Map()
+  }
+}
+
+const topicOf = ({ topicId, topic = '' }: FetchPlace) => ({ topicId, topic })
+
+/** A Kafka with an old inter.broker.protocol.version has no topic ids. */
+const topicKey = ({ topicId, topic }: Pick<FetchPlace, 'topicId' | 'topic'>): string =>
+  topicId === ZERO_UUID ? (topic ?? topicId) : topicId
+
+export const placeKey = (place: Pick<FetchPlace, 'topicId' | 'topic' | 'partition'>): string =>
+  `${topicKey(place)}-${place.partition}`
+
+export function isSamePlace(a: FetchPlace | undefined, b: FetchPlace): boolean {
+  return a?.offset === b.offset && a.lastEpoch === b.lastEpoch && a.leaderEpoch === b.leaderEpoch
+}
+
+function withTopicIds(
+  answer: ResponseOf<typeof fetch>,
+  places: ReadonlyMap<string, FetchPlace>,
+): ResponseOf<typeof fetch> {
+  const ids = new Map(Array.from(places.values(), ({ topic, topicId }) => [topic, topicId]))
+  const responses = answer.responses.map((one) => ({ ...one, topicId: ids.get(one.topic) ?? one.topicId }))
+  return { ...answer, responses }
+}
+
+function fetchedOf({ responses }: ResponseOf<typeof fetch>, places: ReadonlyMap<string, FetchPlace>): FetchedPlace[] {
+  const fetched: FetchedPlace[] = []
+  for (const { topicId, topic, partitions } of responses) {
+    for (const { partitionIndex, errorCode, highWatermark, records, ...more } of partitions) {
+      const place = places.get(placeKey({ topicId, topic, partition: partitionIndex }))
+      if (place === undefined) continue
+      fetched.push({
+        place,
+        errorCode,
+        highWatermark,
+        logStart: more.logStartOffset,
+        isOther: more.divergingEpoch.endOffset >= 0,
+        divergesAt: more.divergingEpoch.endOffset,
+        isById: topic === '',
+        bytes: records ?? new Uint8Array(0),
+      })
+    }
+  }
+  return fetched
+}

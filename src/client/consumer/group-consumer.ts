@@ -1,0 +1,275 @@
+// The consumer that shares a topic's partitions with the other members of its group and remembers, in the group's
+// committed offsets, how far it came: at least once, since it commits after the records were handed out and the next
+// `poll` was called.
+
+import { sleepBy } from '../client-env.ts'
+import { ClientError, isTransient, KafkaError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import type { ConsumerOptions } from './consumer-options.ts'
+import { Consumer, type ConsumedRecord } from './consumer.ts'
+import { GroupMember, type GroupMemberOptions } from './group-member.ts'
+import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitter } from './group-offsets.ts'
+import { HeartbeatMember } from './heartbeat-member.ts'
+import type { Membership } from './membership.ts'
+import { keyOf, type TopicPartition } from '../partition-offsets.ts'
+
+export interface GroupConsumerOptions extends GroupMemberOptions {
+  /** group.protocol. Under `consumer` (KIP-848) the coordinator sets the session timeout and the heartbeat interval. */
+  readonly protocol: 'classic' | 'consumer'
+  /** Under `consumer`: also subscribe to the topics that match this RE2 pattern. */
+  readonly pattern?: string
+  /** Under `consumer`: `uniform` or `range`. */
+  readonly assignor?: string
+  /** Where to start in a partition without a committed offset, or with one that the log does not have any more. */
+  readonly startAt: 'beginning' | 'end'
+  /** How often `poll` commits what earlier polls handed out; undefined: only `commit` and `close` do. */
+  readonly autoCommitMs: number | undefined
+  /** metadata.max.age.ms: how often it looks whether the topics have more partitions, or are there at all. */
+  readonly metadataMs: number
+  readonly consumer?: Partial<ConsumerOptions>
+}
+
+export const GROUP_CONSUMER_DEFAULTS: Omit<GroupConsumerOptions, 'groupId' | 'topics'> = {
+  protocol: 'classic',
+  sessionTimeoutMs: 45_000,
+  rebalanceTimeoutMs: 60_000,
+  heartbeatMs: 3000,
+  startAt: 'end',
+  autoCommitMs: 5000,
+  metadataMs: 30_000,
+}
+
+/** The pause before offsets are fetched or committed again. */
+const RETRY_MS = 100
+const STALE_EPOCH_TRIES = 5
+
+export class GroupConsumer {
+  readonly #cluster: Cluster
+  readonly #options: GroupConsumerOptions
+  readonly #consumer: Consumer
+  readonly #member: Membership
+  /** The partitions that the member owns, with the ids of their topics where the protocol has them. */
+  #owned = new Map<string, TopicPartition & { readonly topicId?: string }>()
+  /** Owned partitions whose committed offsets are still to be fetched. */
+  #unpositioned: readonly TopicPartition[] = []
+  /** As last committed or fetched, so that nothing is committed twice. */
+  readonly #committed = new Map<string, number>()
+  #nextCommitMs = 0
+  #nextLookMs = 0
+  /** What was shared out: partitions by topic. */
+  #partitions = ''
+  #closed = false
+
+  constructor(
+    cluster: Cluster,
+    options: Partial<GroupConsumerOptions> & Pick<GroupConsumerOptions, 'groupId' | 'topics'>,
+  ) {
+    this.#cluster = cluster
+    this.#options = { ...GROUP_CONSUMER_DEFAULTS, ...options }
+    this.#consumer = new Consumer(cluster, { onOutOfRange: this.#options.startAt, ...this.#options.consumer })
+    const wakeUp = (): void => this.#consumer.wakeUp()
+    this.#member =
+      this.#options.protocol === 'classic'
+        ? new GroupMember(cluster, this.#options, wakeUp)
+        : new HeartbeatMember(cluster, { ...this.#options, kind: 'consumer' }, wakeUp)
+  }
+
+  /** The partitions that it reads. Empty while a classic group rebalances, and after the member was fenced. */
+  get assignment(): TopicPartition[] {
+    return this.#member.isStable || this.#member.keepsPartitions ? this.#consumer.assignment : []
+  }
+
+  /** False during a rebalance, until the committed offsets of the new partitions are known. */
+  get isStable(): boolean {
+    return this.#member.isStable && this.#unpositioned.length === 0
+  }
+
+  /** After a `poll`: an open transaction has offsets for one of the new partitions, so they cannot be read yet. */
+  get hasPendingOffsets(): boolean {
+    return this.#member.isStable && this.#unpositioned.length > 0
+  }
+
+  /** The generation, or the member epoch. */
+  get generation(): number {
+    return this.#member.committer.generationId
+  }
+
+  /** For `TransactionalProducer.sendOffsets`. */
+  get committer(): OffsetCommitter {
+    return this.#member.committer
+  }
+
+  get memberId(): string {
+    return this.#member.memberId
+  }
+
+  /** The offset after the last record handed out, or where it will start once known. */
+  position(partition: TopicPartition): number | undefined {
+    return this.#consumer.position(partition)
+  }
+
+  /**
+   * The next records. Joins the group first where need be, which takes as long as the group takes. What earlier polls
+   * handed out counts as done. Throws as `Consumer.poll`, and what joining and committing end in.
+   */
+  async poll(waitMs: number): Promise<ConsumedRecord[]> {
+    if (this.#closed) throw new ClientError('closed', 'the consumer is closed')
+    const nowMs = this.#cluster.env.clock.monotonicMs()
+    const { autoCommitMs } = this.#options
+    if (autoCommitMs !== undefined && (nowMs >= this.#nextCommitMs || !this.#member.isStable)) {
+      this.#nextCommitMs = nowMs + autoCommitMs
+      await this.tryCommit()
+    }
+    if (this.#member.isStable && nowMs >= this.#nextLookMs) await this.#look()
+    if (!this.#member.isStable) await this.#join()
+    if (this.#unpositioned.length > 0) await this.#position()
+    const isWaiting = this.#unpositioned.length > 0
+    return this.#consumer.poll(isWaiting ? Math.min(waitMs, RETRY_MS) : waitMs)
+  }
+
+  /** The positions after what `poll` has returned, for `TransactionalProducer.sendOffsets`. */
+  consumed(): CommittedOffset[] {
+    return this.#consumer.consumed()
+  }
+
+  /** After an aborted transaction: the next `poll` resumes every partition at its committed offset. */
+  rewind(): void {
+    this.#consumer.assign([])
+    this.#unpositioned = [...this.#owned.values()]
+  }
+
+  /** What `commit` would write now. */
+  uncommitted(): CommittedOffset[] {
+    return this.#consumer.consumed().filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
+  }
+
+  /**
+   * Commits the positions of what was handed out. Throws KafkaError; after a rebalance the records may come again
+   * elsewhere.
+   */
+  async commit(positions: readonly CommittedOffset[] = this.#consumer.consumed()): Promise<void> {
+    const changed = positions.filter((position) => this.#committed.get(keyOf(position)) !== position.offset)
+    if (changed.length === 0) return
+    const { groupId } = this.#options
+    const { requestTimeoutMs, env } = this.#cluster
+    for (let tries = 1; ; tries++) {
+      try {
+        const { coordinator, committer } = this.#member
+        await commitOffsets(coordinator, groupId, changed, committer, requestTimeoutMs)
+        break
+      } catch (error) {
+        this.#member.noteError(error)
+        // The response to a heartbeat, with the new epoch, is on its way.
+        if (!isStaleEpoch(error) || tries === STALE_EPOCH_TRIES) throw error
+        await sleepBy(env.timers, RETRY_MS)
+      }
+    }
+    for (const position of changed) this.#committed.set(keyOf(position), position.offset)
+  }
+
+  /** Commits if it commits by itself, leaves the group, and stops. */
+  async close(): Promise<void> {
+    if (this.#closed) return
+    this.#closed = true
+    try {
+      if (this.#options.autoCommitMs !== undefined) await this.tryCommit()
+      await this.#member.leave()
+    } catch (error) {
+      // Leaving is a courtesy: without it the group finds out when the session times out.
+      if (!isTransient(error)) throw error
+    } finally {
+      this.abort()
+    }
+  }
+
+  /** Stops without a word to the group, which finds out when the session times out. */
+  abort(): void {
+    this.#closed = true
+    this.#member.stop()
+    this.#consumer.close()
+  }
+
+  /**
+   * As `commit`, where failing for a passing reason, or because the group rebalances, is no harm: the records come
+   * again.
+   */
+  async tryCommit(positions?: readonly CommittedOffset[]): Promise<void> {
+    if (this.#member.memberId === '') return
+    try {
+      await this.commit(positions)
+    } catch (error) {
+      if (!isTransient(error) && !isStaleEpoch(error) && this.#member.isStable) throw error
+    }
+  }
+
+  /** In a classic group the members watch for new partitions; the first to see one starts a rebalance. */
+  async #look(): Promise<void> {
+    const member = this.#member
+    if (!(member instanceof GroupMember)) return
+    this.#lookLater()
+    try {
+      await this.#cluster.refresh(this.#options.topics)
+    } catch (error) {
+      if (!isTransient(error)) throw error
+    }
+    if (this.#partitions !== this.#counts()) member.rejoin()
+  }
+
+  #lookLater(): void {
+    this.#nextLookMs = this.#cluster.env.clock.monotonicMs() + this.#options.metadataMs
+  }
+
+  #counts(): string {
+    return this.#options.topics
+      .map((topic) => `${topic} ${this.#cluster.topic(topic)?.partitions.length ?? 0}`)
+      .join(', ')
+  }
+
+  async #join(): Promise<void> {
+    if (!this.#member.keepsPartitions) this.#own([])
+    await this.#look()
+    this.#partitions = this.#counts()
+    this.#own(await this.#member.join())
+  }
+
+  /** A partition that stays keeps its position and its fetches. */
+  #own(partitions: Awaited<ReturnType<Membership['join']>>): void {
+    const before = this.#owned
+    this.#owned = new Map(partitions.map((one) => [keyOf(one), one]))
+    const stays = (partition: TopicPartition): boolean => {
+      const now = this.#owned.get(keyOf(partition))
+      return now !== undefined && now.topicId === before.get(keyOf(partition))?.topicId
+    }
+    this.#consumer.remove(this.#consumer.assignment.filter((one) => !stays(one)))
+    const kept = new Set(this.#consumer.assignment.map(keyOf))
+    this.#unpositioned = partitions.filter((one) => !kept.has(keyOf(one)))
+  }
+
+  /** Leaves `#unpositioned` as it is while an open transaction has offsets for one of them. */
+  async #position(): Promise<void> {
+    const { groupId, startAt } = this.#options
+    const partitions = this.#unpositioned
+    const { coordinator } = this.#member
+    const timeoutMs = this.#cluster.requestTimeoutMs
+    let committed: readonly CommittedOffset[]
+    try {
+      committed = await fetchCommitted(coordinator, groupId, partitions, timeoutMs, true)
+    } catch (error) {
+      if (error instanceof KafkaError && error.error === 'UNSTABLE_OFFSET_COMMIT') return
+      throw error
+    }
+    this.#unpositioned = []
+    for (const partition of partitions) this.#committed.delete(keyOf(partition))
+    for (const offset of committed) this.#committed.set(keyOf(offset), offset.offset)
+    this.#consumer.add(
+      partitions.map(({ topic, partition }) => {
+        const offset = this.#committed.get(keyOf({ topic, partition }))
+        return { topic, partition, from: offset === undefined ? startAt : { offset } }
+      }),
+    )
+  }
+}
+
+function isStaleEpoch(error: unknown): boolean {
+  return error instanceof KafkaError && error.error === 'STALE_MEMBER_EPOCH'
+}

@@ -1,0 +1,260 @@
+// A member of a group whose coordinator computes the assignment: a consumer group (KIP-848) or a share group (KIP-932). It sends
+// heartbeats in the background. A new assignment takes effect, and is reported to the coordinator, only when the owner calls `join`:
+// by then the owner has finished with the partitions that it loses.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
+import { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
+import { uuidText } from '../../protocol/uuids.ts'
+import { Backoff, unlessSlow } from '../client-env.ts'
+import { ClientError, isTransient, KafkaError, throwIfError } from '../client-error.ts'
+import type { Cluster, RequestLane } from '../cluster.ts'
+import type { BrokerConnection } from '../connection.ts'
+import { Coordinator } from '../coordinator.ts'
+import type { OffsetCommitter } from './group-offsets.ts'
+import type { Membership } from './membership.ts'
+import type { TopicPartition } from '../partition-offsets.ts'
+
+export interface HeartbeatMemberOptions {
+  readonly kind: 'consumer' | 'share'
+  readonly groupId: string
+  readonly topics: readonly string[]
+  /** Consumer groups only: also subscribe to the topics that match this RE2 pattern. */
+  readonly pattern?: string
+  /** Consumer groups only: `uniform` or `range`. Default: the coordinator's choice. */
+  readonly assignor?: string
+  /** Consumer groups only: static membership. */
+  readonly groupInstanceId?: string
+  /** How long the member may take to give up a partition, and how long `join` retries. */
+  readonly rebalanceTimeoutMs: number
+}
+
+export interface OwnedPartition extends TopicPartition {
+  readonly topicId: string
+}
+
+interface PartitionsById {
+  readonly topicId: string
+  readonly partitions: readonly number[]
+}
+
+const Epoch = { JOIN: 0, LEAVE: -1, LEAVE_STATIC: -2 } as const
+/** Far below a session timeout, so that a frozen coordinator is given up in time to reach its successor. */
+const HEARTBEAT_TIMEOUT_MS = 5000
+
+export class HeartbeatMember implements Membership {
+  readonly coordinator: Coordinator
+  readonly memberId: string
+  readonly #cluster: Cluster
+  readonly #options: HeartbeatMemberOptions
+  /** Called when `isStable` becomes false. */
+  readonly #onChange: () => void
+  readonly #lane: RequestLane
+  /** After fencing it keeps its value until `join`, so that commits for lost partitions fail. */
+  #epoch: number = Epoch.JOIN
+  #isMember = false
+  #isStopped = false
+  #intervalMs = 0
+  /** The coordinator may have missed a request, so the next one repeats every field. */
+  #sendsAll = true
+  #assigned: readonly PartitionsById[] = []
+  /** The part of `#assigned` whose topic names are known. */
+  #target: readonly OwnedPartition[] = []
+  #owned: readonly OwnedPartition[] = []
+  #reported: readonly OwnedPartition[] | undefined
+  readonly #topicNames = new Map<string, string>()
+  #failure: unknown
+  /** Ends the wait before the next heartbeat. */
+  #due = Promise.withResolvers<void>()
+  #beating: Promise<void> | undefined
+
+  constructor(cluster: Cluster, options: HeartbeatMemberOptions, onChange: () => void) {
+    this.#cluster = cluster
+    this.#options = options
+    this.#onChange = onChange
+    this.#lane = cluster.openLane()
+    this.coordinator = new Coordinator(cluster, options.groupId, this.#lane)
+    this.memberId = uuidText(Buffer.from(cluster.env.random.bytes(16)), 0)
+  }
+
+  get isStable(): boolean {
+    return this.#isMember && this.#target === this.#owned
+  }
+
+  get keepsPartitions(): boolean {
+    return this.#isMember
+  }
+
+  get committer(): OffsetCommitter {
+    const groupInstanceId = this.#options.groupInstanceId ?? null
+    return { generationId: this.#epoch, memberId: this.memberId, groupInstanceId }
+  }
+
+  /** Throws KafkaError, also one that a heartbeat met in the background. */
+  async join(): Promise<readonly OwnedPartition[]> {
+    if (!this.#isMember) await this.#enter()
+    if (this.#owned !== this.#target) this.#due.resolve()
+    this.#owned = this.#target
+    return this.#owned
+  }
+
+  noteError(error: unknown): void {
+    if (isFenced(error)) this.#lose()
+    else if (error instanceof KafkaError && error.code === ErrorCode.STALE_MEMBER_EPOCH) {
+      this.#due.resolve()
+    }
+  }
+
+  async leave(): Promise<void> {
+    const wasMember = this.#isMember
+    this.#lose()
+    await this.#beating
+    if (!wasMember) return
+    const isStatic = this.#options.groupInstanceId !== undefined
+    const connection = await this.coordinator.connection()
+    try {
+      await this.#request(connection, isStatic ? Epoch.LEAVE_STATIC : Epoch.LEAVE, false, undefined)
+    } catch (error) {
+      if (!isFenced(error)) throw error
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#lose()
+    this.#cluster.closeLane(this.#lane)
+  }
+
+  async #enter(): Promise<void> {
+    await this.#beating
+    const failure = this.#failure
+    this.#failure = undefined
+    if (failure !== undefined) throw failure
+    this.#epoch = Epoch.JOIN
+    this.#assigned = []
+    this.#owned = this.#target = []
+    const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, isCancelled: () => this.#isStopped }
+    await this.coordinator.call(limits, (connection) => this.#beat(connection))
+    if (this.#isStopped) throw new ClientError('closed', 'the consumer is closed')
+    this.#isMember = true
+    this.#beating = this.#keepBeating()
+  }
+
+  async #keepBeating(): Promise<void> {
+    const { env } = this.#cluster
+    const backoff = new Backoff(env, { firstMs: 50, maxMs: 1000 })
+    let waitMs = this.#intervalMs
+    for (;;) {
+      await unlessSlow(env.timers, this.#due.promise, waitMs)
+      this.#due = Promise.withResolvers()
+      if (!this.#isMember) return
+      try {
+        await this.#beat(await this.coordinator.connection())
+        backoff.reset()
+        waitMs = this.#intervalMs
+      } catch (error) {
+        waitMs = backoff.nextMs()
+        if (isTransient(error)) {
+          this.coordinator.forget()
+          continue
+        }
+        if (!isFenced(error) && this.#isMember) this.#failure = error
+        this.#lose()
+      }
+    }
+  }
+
+  async #beat(connection: BrokerConnection): Promise<void> {
+    const sendsAll = this.#sendsAll || this.#epoch === Epoch.JOIN
+    const owned = this.#owned
+    this.#sendsAll = true
+    const changed = sendsAll || owned !== this.#reported ? owned : undefined
+    const response = await this.#request(connection, this.#epoch, sendsAll, changed)
+    this.#sendsAll = false
+    this.#reported = owned
+    this.#epoch = response.memberEpoch
+    this.#intervalMs = response.heartbeatIntervalMs
+    if (response.assignment !== null) this.#assigned = response.assignment.topicPartitions
+    // At once, so that `isStable` is false from the moment that the new epoch is visible.
+    this.#updateTarget()
+    if (this.#assigned.every(({ topicId }) => this.#topicNames.has(topicId))) return
+    const { topics, pattern } = this.#options
+    const found = await this.#cluster.refresh(pattern === undefined ? topics : 'all')
+    const wanted = new Set(this.#assigned.map(({ topicId }) => topicId))
+    for (const id of this.#topicNames.keys()) if (!wanted.has(id)) this.#topicNames.delete(id)
+    for (const { topicId, name } of found.topics) {
+      if (wanted.has(topicId)) this.#topicNames.set(topicId, name)
+    }
+    this.#updateTarget()
+  }
+
+  #updateTarget(): void {
+    const target = this.#assigned.flatMap(({ topicId, partitions }) => {
+      const topic = this.#topicNames.get(topicId)
+      return topic === undefined ? [] : partitions.map((partition) => ({ topic, topicId, partition }))
+    })
+    if (isSameAssignment(target, this.#target)) return
+    this.#target = target
+    this.#onChange()
+  }
+
+  async #request(
+    connection: BrokerConnection,
+    memberEpoch: number,
+    sendsAll: boolean,
+    owned: readonly OwnedPartition[] | undefined,
+  ): Promise<{
+    readonly memberEpoch: number
+    readonly heartbeatIntervalMs: number
+    readonly assignment: { readonly topicPartitions: readonly PartitionsById[] } | null
+  }> {
+    const { kind, groupId, topics, pattern, assignor, groupInstanceId } = this.#options
+    const subscribedTopicNames = sendsAll ? topics : null
+    const common = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames }
+    const limits = { timeoutMs: HEARTBEAT_TIMEOUT_MS }
+    const response = await (kind === 'share'
+      ? connection.request(shareGroupHeartbeat, () => common, limits)
+      : connection.request(
+          consumerGroupHeartbeat,
+          () => ({
+            ...common,
+            instanceId: groupInstanceId ?? null,
+            rebalanceTimeoutMs: sendsAll ? this.#options.rebalanceTimeoutMs : -1,
+            subscribedTopicRegex: sendsAll ? (pattern ?? null) : null,
+            serverAssignor: sendsAll ? (assignor ?? null) : null,
+            topicPartitions: owned === undefined ? null : byTopicId(owned),
+          }),
+          limits,
+        ))
+    throwIfError(response.errorCode, `${kind} group ${groupId}`, response.errorMessage)
+    return response
+  }
+
+  #lose(): void {
+    if (!this.#isMember) return
+    this.#isMember = false
+    this.#due.resolve()
+    this.#onChange()
+  }
+}
+
+export function byTopicId(
+  partitions: Iterable<Pick<OwnedPartition, 'topicId' | 'partition'>>,
+): { topicId: string; partitions: number[] }[] {
+  return Array.from(
+    Map.groupBy(partitions, ({ topicId }) => topicId),
+    ([topicId, list]) => ({ topicId, partitions: list.map(({ partition }) => partition) }),
+  )
+}
+
+function isSameAssignment(a: readonly OwnedPartition[], b: readonly OwnedPartition[]): boolean {
+  const keys = new Set(a.map(({ topicId, partition }) => `${topicId} ${partition}`))
+  return a.length === b.length && b.every((one) => keys.has(`${one.topicId} ${one.partition}`))
+}
+
+/** The group may also have been deleted after the member's session timed out. */
+function isFenced(error: unknown): boolean {
+  if (!(error instanceof KafkaError)) return false
+  const { FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND } = ErrorCode
+  return [FENCED_MEMBER_EPOCH, UNKNOWN_MEMBER_ID, GROUP_ID_NOT_FOUND].some((c) => c === error.code)
+}

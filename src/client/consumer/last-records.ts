@@ -1,0 +1,44 @@
+// Finds where the last records of partitions begin. Markers and aborted records take offsets too, so that may be far below the end.
+
+import type { Cluster } from '../cluster.ts'
+import type { Isolation } from './consumer-options.ts'
+import { findOffsets, lagBehind, type TopicPartition } from '../partition-offsets.ts'
+
+interface Search extends TopicPartition {
+  /** The result lies between the two, inclusive. */
+  low: number
+  high: number
+  /** How far below `high` to look next. It doubles, so that the search stays near the end of the log. */
+  step: number
+}
+
+/** For each partition, the highest offset with `count` records from there on, or else the log start offset. Throws as `findOffsets`. */
+export async function offsetsOfLast(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  count: number,
+  isolation: Isolation,
+): Promise<number[]> {
+  const find = (wanted: Parameters<typeof findOffsets>[1]) =>
+    findOffsets(cluster, wanted, cluster.requestTimeoutMs, isolation)
+  const starts = await find(partitions.map((one) => ({ ...one, at: 'beginning' })))
+  const ends = await find(partitions.map((one) => ({ ...one, at: 'end' })))
+  const searches = ends.map(({ topic, partition, offset }, i): Search => {
+    const low = starts[i]!.offset
+    return { topic, partition, low, high: Math.max(low, offset - count), step: 0 }
+  })
+  for (;;) {
+    const open = searches.filter(({ low, high }) => low < high)
+    if (open.length === 0) return searches.map(({ low }) => low)
+    const probes = open.map(({ topic, partition, low, high, step }) => {
+      const lagFrom = Math.max(high - step, Math.ceil((low + high) / 2))
+      return { topic, partition, at: 'end' as const, lagFrom }
+    })
+    for (const [i, end] of (await find(probes)).entries()) {
+      const [search, { lagFrom }] = [open[i]!, probes[i]!]
+      if (lagBehind(end, lagFrom) >= count) search.low = lagFrom
+      else search.high = lagFrom - 1
+      search.step = 2 * search.step + count
+    }
+  }
+}

@@ -1,0 +1,76 @@
+// Finds where the last records of partitions begin for a `read_uncommitted` reader. Brokers leave aborted records out of the lag
+// that `offsetsOfLast` searches by, so the end of a log that has markers is read and counted.
+
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { KafkaError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+import { Consumer } from './consumer.ts'
+import { offsetsOfLast } from './last-records.ts'
+import { findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
+
+interface Tail extends TopicPartition {
+  readonly from: number
+  readonly end: number
+}
+
+const POLL_MS = 200
+
+/** As `offsetsOfLast`, but aborted records count. Throws as `findOffsets` and `Consumer.poll`. */
+export async function offsetsOfLastUncommitted(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  count: number,
+): Promise<number[]> {
+  const ends = await findOffsets(
+    cluster,
+    partitions.map((one) => ({ ...one, at: 'end' })),
+  )
+  if (count === 0) return ends.map(({ offset }) => offset)
+  // The results are not below these.
+  const lows = await offsetsOfLast(cluster, partitions, count, 'read_uncommitted')
+  const found = new Map<string, number>()
+  let open = ends
+    .map(({ topic, partition, offset }, i) => ({ topic, partition, low: lows[i]!, end: offset }))
+    .filter(({ low, end }) => end - low > count)
+  // A growing span, so that a large aborted transaction is not read whole.
+  for (let span = 2 * count; open.length > 0; span *= 4) {
+    const tails = open.map((one) => ({ ...one, from: Math.max(one.low, one.end - span) }))
+    const offsets = await recordOffsetsIn(cluster, tails)
+    for (const tail of tails) {
+      const offset = offsets.get(keyOf(tail))?.at(-count)
+      if (offset !== undefined) found.set(keyOf(tail), offset)
+    }
+    open = tails.filter((tail) => !found.has(keyOf(tail)) && tail.from > tail.low)
+  }
+  return partitions.map((one, i) => found.get(keyOf(one)) ?? lows[i]!)
+}
+
+/** By `keyOf`, ascending. */
+async function recordOffsetsIn(
+  cluster: Cluster,
+  tails: readonly Tail[],
+): Promise<ReadonlyMap<string, readonly number[]>> {
+  const { clock } = cluster.env
+  const ends = new Map(tails.map((tail) => [keyOf(tail), tail.end]))
+  const offsets = new Map(tails.map((tail): [string, number[]] => [keyOf(tail), []]))
+  const consumer = new Consumer(cluster, { isolation: 'read_uncommitted', onOutOfRange: 'beginning' })
+  consumer.assign(tails.map((tail) => ({ ...tail, from: { offset: tail.from } })))
+  try {
+    for (let progressMs = clock.monotonicMs(); consumer.assignment.length > 0;) {
+      const records = await consumer.poll(POLL_MS)
+      for (const record of records) {
+        if (record.offset < ends.get(keyOf(record))!) offsets.get(keyOf(record))!.push(record.offset)
+      }
+      const done = consumer.consumed().filter((at) => at.offset >= ends.get(keyOf(at))!)
+      consumer.remove(done)
+      if (records.length + done.length > 0) progressMs = clock.monotonicMs()
+      else if (clock.monotonicMs() - progressMs >= cluster.requestTimeoutMs) {
+        const { topic, partition } = consumer.assignment[0]!
+        throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `last records of ${topic}-${partition}`)
+      }
+    }
+    return offsets
+  } finally {
+    consumer.close()
+  }
+}

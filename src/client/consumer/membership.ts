@@ -1,0 +1,24 @@
+// What a group consumer needs of its membership, in the classic protocol (`group-member.ts`) or in KIP-848's (`heartbeat-member.ts`).
+
+import type { Coordinator } from '../coordinator.ts'
+import type { OffsetCommitter } from './group-offsets.ts'
+import type { TopicPartition } from '../partition-offsets.ts'
+
+export interface Membership {
+  readonly coordinator: Coordinator
+  /** Empty while a classic member has none. */
+  readonly memberId: string
+  readonly committer: OffsetCommitter
+  /** False while `join` has to be called. */
+  readonly isStable: boolean
+  /** Whether the member still owns its partitions, up to the moment that `join` returns others. */
+  readonly keepsPartitions: boolean
+  /** Joins the group if necessary, and resolves with the partitions that the member owns from then on. */
+  join(): Promise<readonly (TopicPartition & { readonly topicId?: string })[]>
+  /** Takes note of the error of an offset commit, which may show that the membership has changed. */
+  noteError(error: unknown): void
+  /** Leaves at once, so that the other members need not wait for the session timeout. */
+  leave(): Promise<void>
+  /** Stops for good, without leaving. */
+  stop(): void
+}

@@ -1,0 +1,51 @@
+// The metadata as a backup gets it. A backup process is upgraded separately from the nodes, and stores the whole copy whenever it changes.
+
+import type { TopicConfigName } from '../../base/config/topic-configs.ts'
+import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
+import { levelOf, type MetadataImage, type TopicImage } from './metadata-image.ts'
+import { nodeIdsOf, targetOf } from '../reassignment/membership.ts'
+
+/**
+ * The last feature level that added a record which a backup keeps. A backup process of version 0.2.0 that gets a later one goes on without
+ * new topics, and reports no lag.
+ */
+const BACKUP_LEVEL = Level.TIERS
+
+/** They name partitions on this cluster's nodes, and mean nothing where a topic is restored. */
+const THROTTLES: ReadonlySet<string> = new Set<TopicConfigName>([
+  'leader.replication.throttled.replicas',
+  'follower.replication.throttled.replicas',
+])
+
+/**
+ * Without what no restore needs and an older backup process could not read: the bucket lease, which changes every few seconds, the members
+ * and the reassignments. A partition that is moving appears with its target, from which a restore takes the replication factor.
+ */
+export function backupImage(image: MetadataImage): MetadataImage {
+  const topics = Array.from(image.topics.values(), atTarget)
+  return {
+    ...image,
+    topics: new Map(topics.map((topic) => [topic.name, topic])),
+    topicsById: new Map(topics.map((topic) => [topic.id, topic])),
+    reassignments: new Map(),
+    metadataGroup: undefined,
+    members: new Map(),
+    removedMembers: new Map(),
+    bucketLease: undefined,
+    // A linked topic is restored as an ordinary one.
+    links: new Map(),
+    linkReports: new Map(),
+    features: new Map([...image.features, [LEVEL_FEATURE, Math.min(levelOf(image), BACKUP_LEVEL)]]),
+  }
+}
+
+function atTarget(topic: TopicImage): TopicImage {
+  const partitions = topic.partitions.map((partition) => {
+    if (partition.membership === undefined) return partition
+    const target = targetOf(partition.membership)
+    const directories = target.map(({ directoryId }) => directoryId)
+    return { index: partition.index, replicas: nodeIdsOf(target), directories }
+  })
+  const configs = new Map([...topic.configs].filter(([name]) => !THROTTLES.has(name)))
+  return { ...topic, partitions, configs }
+}

@@ -1,0 +1,134 @@
+// The records of the metadata log, in a format of our own: the value is an int16 that names the record's kind, an int16 with
+// its version, then its fields in Kafka's primitive encoding. Keys are null. A kind or version that is not known here was
+// written by a later version and is refused: state must not be built past it.
+
+import { assert } from '../../base/assert.ts'
+import type { NodeId } from '../../base/brand.ts'
+import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
+import { member, memberRemoved } from '../members/member-records.ts'
+import { accessRule } from '../records/acl.ts'
+import { broker } from '../records/broker.ts'
+import { brokerConfig } from '../records/broker-config.ts'
+import { bucketLease } from '../records/bucket-lease.ts'
+import { clientQuota } from '../records/client-quota.ts'
+import { cluster } from '../records/cluster.ts'
+import type { RecordDefinition } from '../records/definition.ts'
+import { decoySeed } from '../records/decoy-seed.ts'
+import { delegationToken } from '../records/delegation-token.ts'
+import { directories } from '../records/directories.ts'
+import { draining } from '../records/draining.ts'
+import { feature } from '../records/feature.ts'
+import { groupConfig } from '../records/group-config.ts'
+import { level } from '../records/level.ts'
+import { linkReport } from '../records/link-report.ts'
+import { topicLink } from '../records/topic-link.ts'
+import { metadataVoters, partitionVoters } from '../records/voters.ts'
+import { partitions } from '../records/partitions.ts'
+import { producerIds } from '../records/producer-ids.ts'
+import { tier } from '../records/tier.ts'
+import { topic } from '../records/topic.ts'
+import { topicConfig } from '../records/topic-config.ts'
+import { topicDeleted } from '../records/topic-deleted.ts'
+import { inRecords } from '../records/topics.ts'
+import { user } from '../records/user.ts'
+
+/** In the order of snapshots: each after what it builds on, the level first, since anything may be of it. */
+const KINDS = {
+  level,
+  cluster,
+  feature,
+  broker,
+  member,
+  memberRemoved,
+  brokerConfig,
+  groupConfig,
+  draining,
+  accessRule,
+  producerIds,
+  user,
+  decoySeed,
+  delegationToken,
+  clientQuota,
+  tier,
+  bucketLease,
+  topic,
+  partitions,
+  directories,
+  partitionVoters,
+  metadataVoters,
+  topicConfig,
+  topicLink,
+  linkReport,
+  topicDeleted,
+}
+
+type Kinds = typeof KINDS
+type FieldsOf<D> = D extends RecordDefinition<infer Fields> ? Fields : never
+
+export type MetadataRecord = {
+  [Type in keyof Kinds]: { readonly type: Type } & FieldsOf<Kinds[Type]>
+}[keyof Kinds]
+
+/** Brokers by partition, the preferred leader first. */
+export type Assignments = readonly (readonly NodeId[])[]
+
+/** Takes the fields of its own kind alone. */
+type AnyKind = RecordDefinition<object>
+
+const BY_TYPE = KINDS as unknown as Readonly<Record<keyof Kinds, AnyKind>>
+export const METADATA_KINDS: readonly AnyKind[] = Object.values(BY_TYPE)
+const BY_ID: ReadonlyMap<number, readonly [type: string, kind: AnyKind]> = new Map(
+  Object.entries(BY_TYPE).map(([type, kind]) => [kind.id, [type, kind]]),
+)
+assert(BY_ID.size === METADATA_KINDS.length, 'two kinds of metadata records have one number')
+
+export const kindOf = ({ type }: MetadataRecord): AnyKind => BY_TYPE[type]
+
+const ID_BYTES = 2
+
+export function encodeMetadataRecord(record: MetadataRecord): Uint8Array {
+  return encodeAs(kindOf(record), record)
+}
+
+export function encodeAs({ id, form }: AnyKind, fields: object): Uint8Array {
+  const body = form.encode(fields)
+  const value = new Uint8Array(ID_BYTES + body.length)
+  value[1] = id
+  value.set(body, ID_BYTES)
+  return value
+}
+
+/** Whether its content is for the nodes alone. */
+export function isSecretRecord(value: Uint8Array | null): boolean {
+  if (value === null || value.length < ID_BYTES) return false
+  return BY_ID.get((value[0]! << 8) | value[1]!)?.[1].isSecret === true
+}
+
+/** Throws on what this version does not know. */
+export function decodeMetadataRecord(value: Uint8Array | null, known: LevelRange = KNOWN_LEVELS): MetadataRecord {
+  assert(value !== null && value.length > ID_BYTES, 'a metadata record without a value')
+  const id = (value[0]! << 8) | value[1]!
+  const found = BY_ID.get(id)
+  if (found === undefined) {
+    throw new Error(`metadata record of type ${id}: written by a later version of Chronik`)
+  }
+  const [type, { form, problem }] = found
+  const fields = form.decode(value.subarray(ID_BYTES))
+  const refusal = problem?.(fields, known)
+  if (refusal !== undefined) throw new Error(refusal)
+  return { type, ...fields } as MetadataRecord
+}
+
+/** The records of a new topic. */
+export function newTopicRecords(created: Extract<MetadataRecord, { type: 'topic' }>): MetadataRecord[] {
+  const [first, ...rest] = inRecords(created.assignments)
+  const more = rest.map(({ piece }) => ({ topicId: created.id, assignments: piece }))
+  return [
+    { ...created, assignments: first?.piece ?? [] },
+    ...more.map((record) => ({ type: 'partitions', ...record }) as const),
+  ]
+}
+
+export function newPartitionRecords(topicId: string, added: Assignments): MetadataRecord[] {
+  return inRecords(added).map(({ piece }) => ({ type: 'partitions', topicId, assignments: piece }))
+}

@@ -1,0 +1,77 @@
+// The state of the metadata as bytes, so that the log need not be kept for ever: records of the log's own kinds, from which
+// the same state is built. Whether the bytes are whole is the file's to check (`storage/log/snapshots.ts`).
+//
+//   u8 version (1) · u32 count · count × (u32 length · record)
+
+import { assert } from '../../base/assert.ts'
+import type { Offset } from '../../base/brand.ts'
+import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
+import { Reader } from '../../protocol/reader.ts'
+import { Writer } from '../../protocol/writer.ts'
+import type { MetadataImage, TopicImage } from './metadata-image.ts'
+import {
+  decodeMetadataRecord,
+  encodeAs,
+  isSecretRecord,
+  METADATA_KINDS,
+  type MetadataRecord,
+} from './metadata-records.ts'
+import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata-state.ts'
+
+const VERSION = 1
+
+/** What people may not be shown, and the rest: two snapshots that make one together. */
+export type MetadataPart = 'all' | 'open' | 'secret'
+
+export function encodeMetadataSnapshot(image: MetadataImage, part: MetadataPart = 'all'): Uint8Array {
+  const all = [...encodedRecords(image)]
+  const records = part === 'all' ? all : all.filter((record) => isSecretRecord(record) === (part === 'secret'))
+  const writer = new Writer()
+  writer.int8(VERSION)
+  writer.uint32(records.length)
+  for (const record of records) {
+    writer.uint32(record.length)
+    writer.bytes(record)
+  }
+  return Buffer.concat(writer.finish())
+}
+
+/** Throws on what this version does not know: state must not be built past it. */
+export function decodeMetadataSnapshot(
+  bytes: Uint8Array,
+  offset: Offset,
+  known: LevelRange = KNOWN_LEVELS,
+): MetadataState {
+  return applyMetadata(EMPTY_METADATA, recordsOfSnapshot(bytes, known), offset)
+}
+
+/** Throws as `decodeMetadataSnapshot`. */
+export function recordsOfSnapshot(bytes: Uint8Array, known: LevelRange = KNOWN_LEVELS): readonly MetadataRecord[] {
+  const reader = new Reader(bytes)
+  const version = reader.int8()
+  if (version !== VERSION) {
+    throw new Error(`metadata snapshot of version ${version}: written by a later version of Chronik`)
+  }
+  const count = reader.uint32()
+  const records: MetadataRecord[] = []
+  for (let i = 0; i < count; i++) {
+    const length = reader.uint32()
+    records.push(decodeMetadataRecord(reader.bytes(length), known))
+  }
+  assert(reader.remaining === 0, () => `${reader.remaining} bytes too many in a metadata snapshot`)
+  return records
+}
+
+function* encodedRecords(image: MetadataImage): Iterable<Uint8Array> {
+  const ofTopics: ((topic: TopicImage) => readonly Uint8Array[])[] = []
+  for (const kind of METADATA_KINDS) {
+    const { snapshot } = kind
+    const encoded = (fields: object): Uint8Array => encodeAs(kind, fields)
+    if (snapshot === 'nothing') continue
+    if ('ofCluster' in snapshot) yield* snapshot.ofCluster(image).map(encoded)
+    else ofTopics.push((topic) => snapshot.ofTopic(topic, image).map(encoded))
+  }
+  for (const topic of image.topics.values()) {
+    for (const encodedOf of ofTopics) yield* encodedOf(topic)
+  }
+}

@@ -1,0 +1,69 @@
+// The state of the metadata log and the one way in which it changes. Replay of the log gives the same state on every node.
+
+import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
+import { PersistentMap } from '../../base/persistent-map.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import { AccessRules } from '../../security/acl-index.ts'
+import type { MetadataImage, TopicImage } from './metadata-image.ts'
+import { kindOf, type MetadataRecord } from './metadata-records.ts'
+import type { PartitionKey } from '../reassignment/membership.ts'
+
+export interface MetadataState extends MetadataImage {
+  readonly topics: PersistentMap<TopicImage>
+  readonly topicsById: PersistentMap<TopicImage>
+  readonly brokers: MapOf<MetadataImage['brokers']>
+  readonly brokerConfigs: MapOf<MetadataImage['brokerConfigs']>
+  readonly groupConfigs: MapOf<MetadataImage['groupConfigs']>
+  readonly features: MapOf<MetadataImage['features']>
+  readonly users: MapOf<MetadataImage['users']>
+  readonly delegationTokens: MapOf<MetadataImage['delegationTokens']>
+  readonly clientQuotas: MapOf<MetadataImage['clientQuotas']>
+  readonly links: MapOf<MetadataImage['links']>
+  readonly linkReports: MapOf<MetadataImage['linkReports']>
+  readonly tiers: PersistentMap<TierState, LogId>
+  readonly formerManifests: PersistentMap<string, LogId>
+  readonly reassignments: PersistentMap<PartitionKey, LogId>
+  /** Topics with '.' or '_' in their names, by the name with all of these made the same. */
+  readonly namesByCollision: PersistentMap<string>
+}
+
+type MapOf<M> = M extends ReadonlyMap<string, infer V> ? PersistentMap<V> : never
+
+export const EMPTY_METADATA: MetadataState = {
+  clusterId: '',
+  offset: asOffset(0),
+  topics: PersistentMap.empty(),
+  topicsById: PersistentMap.empty(),
+  brokers: PersistentMap.empty(),
+  members: new Map(),
+  removedMembers: new Map(),
+  brokerConfigs: PersistentMap.empty(),
+  groupConfigs: PersistentMap.empty(),
+  features: PersistentMap.empty(),
+  draining: new Set(),
+  users: PersistentMap.empty(),
+  delegationTokens: PersistentMap.empty(),
+  decoySeed: undefined,
+  namesByCollision: PersistentMap.empty(),
+  reassignments: PersistentMap.empty(),
+  metadataGroup: undefined,
+  partitionCount: 0,
+  nextProducerId: 0,
+  accessRules: AccessRules.EMPTY,
+  clientQuotas: PersistentMap.empty(),
+  tiers: PersistentMap.empty(),
+  formerManifests: PersistentMap.empty(),
+  bucketLease: undefined,
+  links: PersistentMap.empty(),
+  linkReports: PersistentMap.empty(),
+}
+
+/** The state after one batch; `next` is the offset after it. */
+export function applyMetadata(state: MetadataState, records: readonly MetadataRecord[], next: Offset): MetadataState {
+  return { ...records.reduce(applyRecord, state), offset: next }
+}
+
+/** Asserts what the commands that wrote the record made sure of. */
+export function applyRecord(state: MetadataState, record: MetadataRecord): MetadataState {
+  return kindOf(record).apply(state, record)
+}

@@ -1,0 +1,103 @@
+// What callers on a node hear of a change: done, never to be, or not known; and how many commands it takes.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
+import type { TierChange } from '../../base/tier-state.ts'
+import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
+import { type CommandResult, DONE, failed, type SeenTierChange } from '../commands.ts'
+import { MetadataTiers } from './metadata-tiers.ts'
+import { EMPTY_METADATA } from './metadata-state.ts'
+import { openController } from '../testing/controller-double.ts'
+
+const change = (partition: number, before: string | null, to: string): TierChange => ({
+  log: asLogId(`t-${partition}`),
+  before,
+  epoch: asLeaderEpoch(1),
+  to: {
+    manifest: to,
+    start: asOffset(0),
+    segments: 1,
+    bytes: 1,
+    end: { epoch: asLeaderEpoch(1), offset: asOffset(1) },
+  },
+})
+
+/** Answers each command with the next of `results`, the last one for ever. */
+function rig(...results: readonly CommandResult[]) {
+  const time = new VirtualTime()
+  const asked: (readonly SeenTierChange[])[] = []
+  const changeTiers = (changes: readonly SeenTierChange[]): Promise<CommandResult[]> => {
+    const result = results[Math.min(asked.length, results.length - 1)]!
+    asked.push(changes)
+    return Promise.resolve(changes.map(() => result))
+  }
+  const controller = { image: EMPTY_METADATA, changeTiers }
+  const tiers = new MetadataTiers({ controller, timers: time.timers })
+  const outcomeOf = async (): Promise<string> => {
+    const outcome = tiers.change(change(0, 'a', 'b'))
+    await time.advance(60_000)
+    return outcome
+  }
+  return { tiers, time, asked, outcomeOf }
+}
+
+const REFUSED = failed('INVALID_UPDATE_VERSION', 'x')
+const NOBODY = failed('NOT_CONTROLLER', 'x')
+const LATE = failed('REQUEST_TIMED_OUT', 'x')
+
+test('what all partitions ask for in one turn is one command, or few', async () => {
+  const { tiers, time, asked } = rig(DONE)
+  const outcomes = Array.from({ length: 300 }, (_, i) => tiers.change(change(i, null, 'a')))
+  await time.settle()
+  assert.deepEqual(new Set(await Promise.all(outcomes)), new Set(['done']))
+  assert.deepEqual(
+    asked.map(({ length }) => length),
+    [250, 50],
+  )
+})
+
+test('a change is refused only where it can never have been in force', async () => {
+  assert.equal(await rig(REFUSED).outcomeOf(), 'refused')
+  assert.equal(await rig(NOBODY, REFUSED).outcomeOf(), 'refused')
+  assert.equal(await rig(NOBODY, LATE, DONE).outcomeOf(), 'done')
+  // Perhaps it was done the first time, and another one took its place.
+  assert.equal(await rig(LATE, REFUSED).outcomeOf(), 'unknown')
+  assert.equal(await rig(NOBODY).outcomeOf(), 'unknown')
+})
+
+test('an answer that was lost is made up for by asking again', async () => {
+  const { controller, time } = await openController({ staticConfigs: { 'chronik.object.store': 'file:///objects' } })
+  const asked = { name: 'a', numPartitions: 1, replicationFactor: 1, assignments: [] }
+  const configs = [{ name: 'remote.storage.enable', value: 'true' }]
+  const [created] = await controller.createTopics([{ ...asked, configs }])
+  const log = asLogId(`${created!.topicId}-0`)
+  let lost = 1
+  const tiers = new MetadataTiers({
+    timers: time.timers,
+    controller: {
+      get image() {
+        return controller.image
+      },
+      changeTiers: async (changes) => {
+        const results = await controller.changeTiers(changes)
+        return lost-- > 0 ? changes.map(() => LATE) : results
+      },
+    },
+  })
+  const first = { ...change(0, null, 'x'), log }
+  const outcome = tiers.change(first)
+  await time.advance(1_000)
+  assert.equal(await outcome, 'done')
+  assert.equal(tiers.stateOf(log)?.manifest, 'x')
+
+  // The same, but the tier is removed before it is asked for again: its objects are gone by then.
+  await controller.changeTiers([{ ...first, before: 'x', to: null }])
+  lost = 1
+  const second = tiers.change({ ...change(0, null, 'y'), log })
+  await time.settle()
+  await controller.changeTiers([{ ...first, before: 'y', to: null }])
+  await time.advance(1_000)
+  assert.equal(await second, 'unknown')
+  assert.equal(tiers.stateOf(log), undefined)
+})

@@ -1,0 +1,112 @@
+// What a shard's coordinator deletes by itself: offsets of deleted topics, expired offsets (KIP-211), and groups that have neither members
+// nor offsets left.
+
+import { ErrorCode } from '../protocol/error-codes.ts'
+import type { CommittedEntry, IsGone } from './committed-offsets.ts'
+import type { Group } from './group.ts'
+import type { GroupHost } from './group-host.ts'
+import { topicIdOf } from './group-records.ts'
+import { offsetTombstone } from './offset-operations.ts'
+import type { ShardRecord } from './stored-groups.ts'
+
+const CATCH_UP_RETRY_MS = 1_000
+const DROP_RETRY_MS = 10_000
+/** Half of what `appendInPieces` puts in one batch, so that a group's tombstones are rarely split. */
+const FLUSH_RECORDS = 500
+
+export class ShardCleanUp {
+  readonly #host: GroupHost
+  /** A retry is scheduled, which covers all deleted topics. */
+  #dropsAgain = false
+
+  constructor(host: GroupHost) {
+    this.#host = host
+  }
+
+  /** This node serves the shard from now on. */
+  start(): void {
+    const { configs, shard } = this.#host
+    this.#dropsAgain = false
+    this.#dropOutlived()
+    shard.every(
+      () => configs()['offsets.retention.check.interval.ms'],
+      () => this.#expire(),
+    )
+  }
+
+  /** Deletes the offsets of deleted topics; OffsetFetch may see them until that commits. `names`: no other topics are gone. */
+  dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
+    const { shard, groups, offsets } = this.#host
+    if (shard.serving === undefined) return
+    const records = [...groups.keys()].flatMap((groupId) =>
+      [...offsets.latest(groupId, names)]
+        .filter(({ topic, entry }) => isGone(topic, topicIdOf(entry)))
+        .map((key) => offsetTombstone(groupId, key)),
+    )
+    if (shard.appendInPieces(records)) return
+    // The disk is full, or has too much to do.
+    if (this.#dropsAgain) return
+    this.#dropsAgain = true
+    shard.after(DROP_RETRY_MS, () => {
+      this.#dropsAgain = false
+      this.#dropOutlived()
+    })
+  }
+
+  #dropOutlived(): void {
+    this.#dropDeleted().catch((error: unknown) => {
+      this.#host.env.host.fatal('offsets of deleted topics could not be removed', error)
+    })
+  }
+
+  /**
+   * Offsets of topics that were deleted while the shard had no coordinator, even if their names were reused. Offsets are accepted
+   * only for topics that exist, so a topic was deleted if metadata that is newer than this leadership lacks it.
+   */
+  async #dropDeleted(): Promise<void> {
+    const { metadata, shard } = this.#host
+    const epoch = shard.serving
+    const caughtUp = await metadata.caughtUp()
+    if (shard.serving !== epoch) return
+    if (!caughtUp) return shard.after(CATCH_UP_RETRY_MS, () => this.#dropOutlived())
+    this.#host.isMetadataCurrent = true
+    const isMissing = (topic: string): boolean => metadata.partitionCount(topic) === undefined
+    this.dropTopics((topic, id) => id !== metadata.topicId(topic) && (id !== undefined || isMissing(topic)))
+  }
+
+  /** A pending offset keeps its key and its group: the tombstone would delete it too. */
+  #expire(): void {
+    const { shard, groups, offsets } = this.#host
+    const records: ShardRecord[] = []
+    const deleted: Group[] = []
+    const flush = (): boolean => {
+      if (!shard.appendInPieces(records.splice(0))) return false
+      for (const group of deleted.splice(0)) this.#host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
+      return true
+    }
+    for (const group of groups.values()) {
+      const { groupId } = group
+      let hasOffsets = offsets.hasPending(groupId)
+      for (const offset of offsets.committed.of(groupId)) {
+        const isPending = offsets.isPending(groupId, offset.topic, offset.partition)
+        if (isPending || !this.#isExpired(group, offset)) hasOffsets = true
+        else records.push(offsetTombstone(groupId, offset))
+      }
+      if (!hasOffsets && group.isExpirable) {
+        records.push(...group.tombstones())
+        deleted.push(group)
+      }
+      if (records.length >= FLUSH_RECORDS && !flush()) return
+    }
+    flush()
+  }
+
+  #isExpired(group: Group, offset: CommittedEntry): boolean {
+    const sinceMs = group.unusedSinceMs(offset)
+    if (sinceMs === undefined) return false
+    const nowMs = this.#host.env.clock.nowMs()
+    const retentionMs = this.#host.configs()['offsets.retention.minutes'] * 60_000
+    const { expireTimestampMs } = offset.entry
+    return expireTimestampMs === -1 ? nowMs - sinceMs >= retentionMs : nowMs >= expireTimestampMs
+  }
+}

@@ -1,0 +1,89 @@
+// A shard's offsets in their three stages: appended by this coordinator, pending in a transaction, and committed.
+
+import { NO_PRODUCER_ID } from '../records/batch-header.ts'
+import type { TransactionEnd } from '../replicated-log/coordinator-partition.ts'
+import { type CommittedEntry, CommittedOffsets } from './committed-offsets.ts'
+import { LINKED_OFFSET_EPOCH, type OffsetRecord } from './group-records.ts'
+import { InFlightOffsets, partitionKey } from './in-flight-offsets.ts'
+import { TransactionalOffsets } from './transactional-offsets.ts'
+
+export class ShardOffsets {
+  readonly committed = new CommittedOffsets()
+  /** Only on the coordinator; every replica has the other two stages. */
+  readonly inFlight = new InFlightOffsets()
+  readonly #transactional = new TransactionalOffsets()
+
+  apply(record: OffsetRecord, producerId: number): void {
+    if (producerId !== NO_PRODUCER_ID) return this.#transactional.add(producerId, record)
+    this.#transactional.supersede(record)
+    this.committed.apply(record)
+  }
+
+  endTransaction({ producerId, committed }: TransactionEnd): void {
+    for (const record of this.#transactional.end(producerId, committed)) {
+      this.committed.apply(record)
+    }
+  }
+
+  clear(): void {
+    this.committed.clear()
+    this.#transactional.clear()
+  }
+
+  /** Those with offsets in the log. */
+  groups(): Set<string> {
+    return new Set([...this.committed.groups(), ...this.#transactional.groups()])
+  }
+
+  /** In any stage. */
+  hasGroup(group: string): boolean {
+    return this.committed.has(group) || this.hasPending(group)
+  }
+
+  /** Whether the group has offsets that may be committed yet. */
+  hasPending(group: string): boolean {
+    return this.inFlight.hasGroup(group) || this.#transactional.hasGroup(group)
+  }
+
+  isPending(group: string, topic: string, partition: number): boolean {
+    return this.inFlight.get(group, topic, partition) !== undefined || this.#transactional.has(group, topic, partition)
+  }
+
+  /** Whether an open transaction may change the committed offset (KIP-447). */
+  isUnstable(group: string, topic: string, partition: number): boolean {
+    return (
+      (this.inFlight.get(group, topic, partition)?.transactionalCount ?? 0) > 0 ||
+      this.#transactional.has(group, topic, partition)
+    )
+  }
+
+  /** Returns a test of whether the group has committed a higher offset in this cluster than one that a link brings. */
+  localLead(group: string): (topic: string, partition: number, offset: number) => boolean {
+    const local = new Map<string, number>()
+    for (const { topic, partition, entry } of this.latest(group)) {
+      if (entry.leaderEpoch !== LINKED_OFFSET_EPOCH) local.set(partitionKey(topic, partition), entry.offset)
+    }
+    return (topic, partition, offset) => (local.get(partitionKey(topic, partition)) ?? -1) > offset
+  }
+
+  /** The last record of each of the group's keys, in whichever stage; of all topics, or `only` of some. */
+  latest(group: string, only?: ReadonlySet<string>): Iterable<CommittedEntry> {
+    const committed = this.committed.of(group, only)
+    if (!this.hasPending(group)) return committed
+    const latest = new Map<string, CommittedEntry>()
+    for (const stage of [committed, this.#transactional.of(group), this.inFlight.of(group)]) {
+      for (const offset of stage) {
+        if (only?.has(offset.topic) === false) continue
+        latest.set(partitionKey(offset.topic, offset.partition), offset)
+      }
+    }
+    return latest.values()
+  }
+}
+
+export function offsetTombstone(
+  group: string,
+  { topic, partition }: { readonly topic: string; readonly partition: number },
+): OffsetRecord {
+  return { type: 'offset', group, topic, partition, entry: null }
+}

@@ -1,0 +1,200 @@
+// One partition of `__consumer_offsets`: every replica follows its offsets and group records, and the leader coordinates its groups. This
+// file has what is the same for all types of group: loading, offset commits and deletion.
+
+import { assert } from '../base/assert.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { type CoordinatorWriteOptions, CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import { ClassicGroup } from './classic/classic-group.ts'
+import type { CommittedEntry, IsGone } from './committed-offsets.ts'
+import type { ClassicProtocol, CommitClaim, Group } from './group.ts'
+import type { GroupCoordinatorOptions } from './group-api.ts'
+import { GroupHost } from './group-host.ts'
+import type { OffsetRecord } from './group-records.ts'
+import { ShardCleanUp } from './group-cleanup.ts'
+import { offsetTombstone, ShardOffsets } from './offset-operations.ts'
+import { decodeShardRecord, encodeShardRecord, type ShardRecord, StoredGroups } from './stored-groups.ts'
+
+export interface GroupShardOptions extends GroupCoordinatorOptions {
+  readonly log: ReplicatedLog
+  /** Whether the node may coordinate one more group. */
+  readonly mayAddGroup: () => boolean
+}
+
+export interface OffsetCommit extends CommitClaim {
+  readonly groupId: string
+  readonly offsets: readonly CommittedEntry[]
+  /** A restore's commit skips the membership check. */
+  readonly isOfRestore: boolean
+  readonly transaction?: CoordinatorWriteOptions['transaction']
+}
+
+/** The versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) that know GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
+const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
+
+export class GroupShard {
+  readonly host: GroupHost
+  readonly offsets = new ShardOffsets()
+  readonly #stored = new StoredGroups()
+  readonly #shard: CoordinatorShard<ShardRecord>
+  readonly #cleanUp: ShardCleanUp
+
+  constructor(options: GroupShardOptions) {
+    const { env, log } = options
+    this.#shard = new CoordinatorShard<ShardRecord>({
+      env,
+      log,
+      commitTimeoutMs: () => options.configs()['offsets.commit.timeout.ms'],
+      state: {
+        encode: encodeShardRecord,
+        decode: decodeShardRecord,
+        apply: (record, { producerId }) => {
+          if (record.type === 'offset') this.offsets.apply(record, producerId)
+          else this.#stored.apply(record)
+        },
+        endTransaction: (end) => this.offsets.endTransaction(end),
+        clear: () => {
+          this.offsets.clear()
+          this.#stored.clear()
+        },
+        serve: () => this.#serve(),
+        resign: () => this.#resign(),
+      },
+    })
+    const parts = { shard: this.#shard, stored: this.#stored, offsets: this.offsets }
+    this.host = new GroupHost({ ...options, ...parts })
+    this.#cleanUp = new ShardCleanUp(this.host)
+    this.#shard.start()
+  }
+
+  close(): void {
+    this.#shard.close()
+  }
+
+  /** As CoordinatorShard.unavailable. */
+  get unavailable(): ErrorCode {
+    return this.#shard.unavailable
+  }
+
+  /** As CoordinatorShard.confirm. */
+  confirm(): Promise<ErrorCode> {
+    return this.#shard.confirm()
+  }
+
+  group(groupId: string): Group | undefined {
+    return this.host.groups.get(groupId)
+  }
+
+  // The APIs. All of them only while `unavailable` is 0.
+
+  /** Who serves the group's members of the classic protocol. */
+  classicProtocol(groupId: string): ClassicProtocol {
+    return this.group(groupId)?.classicProtocol ?? this.host.classic
+  }
+
+  /** Checks the member and appends in the same turn. Resolves with 0 when the records are committed. */
+  async commit(commit: OffsetCommit): Promise<ErrorCode> {
+    const { groupId, offsets, transaction } = commit
+    const { classic } = this.host
+    const records = offsets.map((one): OffsetRecord => ({ type: 'offset', group: groupId, ...one }))
+    const error = this.#checkCommit(commit, records)
+    if (error !== ErrorCode.NONE || records.length === 0) {
+      classic.releaseIfUnused(groupId)
+      return error
+    }
+    if (!commit.isTransactional) classic.touch(groupId, commit.memberId)
+    const remove = this.offsets.inFlight.add(groupId, offsets, commit.isTransactional)
+    const { settled, ended } = this.#shard.append(records, transaction && { transaction })
+    // Not when the client stops waiting: a late commit must find its group, and a deletion must cover it.
+    void ended.then(() => {
+      remove()
+      classic.releaseIfUnused(groupId)
+    })
+    return settled
+  }
+
+  #checkCommit(commit: OffsetCommit, records: readonly OffsetRecord[]): ErrorCode {
+    const { groupId, isTransactional, apiVersion } = commit
+    const knowsNewErrors = apiVersion >= NEW_ERRORS_SINCE[isTransactional ? 'transactional' : 'plain']
+    if (this.group(groupId) === undefined && commit.generationIdOrMemberEpoch >= 0) {
+      return knowsNewErrors ? ErrorCode.GROUP_ID_NOT_FOUND : ErrorCode.ILLEGAL_GENERATION
+    }
+    const group = this.group(groupId) ?? this.host.classic.create(groupId)
+    if (group === undefined) return ErrorCode.POLICY_VIOLATION
+    // A share group has no committed offsets, so it refuses a restore's too.
+    if (commit.isOfRestore && group.type !== 'share') return ErrorCode.NONE
+    const error = group.checkCommit(commit, records)
+    const isUnknownError = error === ErrorCode.STALE_MEMBER_EPOCH && !knowsNewErrors
+    return isUnknownError ? ErrorCode.ILLEGAL_GENERATION : error
+  }
+
+  /** Deletes a group that has no members, with all its offsets. */
+  async delete(groupId: string): Promise<ErrorCode> {
+    const group = this.group(groupId)
+    // Another node may have taken over, and know it.
+    if (group === undefined) return (await this.confirm()) || ErrorCode.GROUP_ID_NOT_FOUND
+    if (group.isEmpty && group.prepareDeletion !== undefined) {
+      const error = (await group.prepareDeletion()) || this.unavailable
+      if (error !== ErrorCode.NONE) return error
+      if (this.group(groupId) !== group) return this.delete(groupId)
+    }
+    if (!group.isEmpty) return ErrorCode.NON_EMPTY_GROUP
+    const offsets = Array.from(this.offsets.latest(groupId), (key) => offsetTombstone(groupId, key))
+    const records = [...offsets, ...group.tombstones()]
+    const { accepted, settled } = this.#shard.append(records, { key: groupId })
+    // Later requests follow the tombstones in the log.
+    if (accepted) this.host.remove(group, ErrorCode.UNKNOWN_MEMBER_ID)
+    return settled
+  }
+
+  /** Resolves with 0 when the group has no offsets of these partitions any more. */
+  async deleteOffsets(
+    groupId: string,
+    keys: readonly { readonly topic: string; readonly partition: number }[],
+  ): Promise<ErrorCode> {
+    const records = keys
+      .filter(
+        ({ topic, partition }) =>
+          this.offsets.committed.get(groupId, topic, partition) !== undefined ||
+          this.offsets.isPending(groupId, topic, partition),
+      )
+      .map((key) => offsetTombstone(groupId, key))
+    // Another node may have taken over, and have some.
+    if (records.length === 0) return this.confirm()
+    const { settled, ended } = this.#shard.append(records)
+    void ended.then(() => this.host.classic.releaseIfUnused(groupId))
+    return settled
+  }
+
+  /** As ShardCleanUp.dropTopics. */
+  dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
+    this.#cleanUp.dropTopics(isGone, names)
+  }
+
+  #serve(): void {
+    const { host } = this
+    assert(host.groups.size === 0, 'groups of an earlier epoch are left')
+    for (const [groupId, stored] of this.#stored.all) {
+      if (stored.kind === 'classic') {
+        const group = ClassicGroup.load(groupId, stored.metadata)
+        host.add(group)
+        host.classic.resume(group)
+      } else {
+        const group = stored.kind.create(host, groupId)
+        for (const record of stored.table.records()) group.table.apply(record)
+        host.add(group)
+      }
+    }
+    for (const groupId of this.offsets.groups()) {
+      if (!host.groups.has(groupId)) host.add(new ClassicGroup(groupId))
+    }
+    this.#cleanUp.start()
+  }
+
+  #resign(): void {
+    for (const group of this.host.groups.values()) {
+      this.host.remove(group, ErrorCode.NOT_COORDINATOR)
+    }
+    this.host.isMetadataCurrent = false
+  }
+}

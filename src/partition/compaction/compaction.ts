@@ -1,0 +1,380 @@
+// Log compaction: of each key only the newest record stays, offsets and order do not change (Kafka's documentation, "Log
+// compaction"; `LogCleaner`). Two passes over the sealed, committed segments: one finds the newest offset of each key, within
+// a bound of memory; the other writes the segments anew without what is outlived, oldest first, so that a tombstone never
+// goes before the values that it ended. What differs from Kafka:
+//
+// - Each offset stays in a batch: where whole batches went, one filler without records stands for the run of them.
+// - While the cluster is at the first level of formats, a tombstone goes `delete.retention.ms` after its own timestamp, not after the
+//   pass that first met it (KIP-534).
+//
+// `../transactions/cleaner.ts` has the rules for aborted records and markers.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
+import * as header from '../../records/batch-header.ts'
+import { FILLER_OFFSETS_MAX, isFillerAt } from '../../records/filler.ts'
+import {
+  deleteHorizonAt,
+  emptiedBatch,
+  filterBatch,
+  type FilterRecord,
+  markerWithHorizon,
+} from '../../records/filter.ts'
+import { StoreError, type SegmentInfo, type StoredLog } from '../../storage/store.ts'
+import { recordsWithoutHeaders } from '../../records/read.ts'
+import { type CompactedBatch, CompactionOutput, NO_HORIZON } from './compaction-output.ts'
+import { KeyOffsets } from './key-offsets.ts'
+import { BATCHES_PER_PRODUCER } from '../producers/producer-state.ts'
+import { type CompactedTransactions, TransactionCleaner } from '../transactions/cleaner.ts'
+
+export type CompactableLog = Pick<StoredLog, 'logStart' | 'localStart' | 'segments' | 'read' | 'rewriteSegments'>
+
+export interface CompactionOptions {
+  /** Nothing from here on is touched: the high watermark, or the last stable offset where that is lower. */
+  readonly upTo: Offset
+  /** Milliseconds since 1970. */
+  readonly now: number
+  readonly deleteRetentionMs: number
+  /** Batches may say when their tombstones go. Default: they may not. */
+  readonly deleteHorizons?: boolean
+  /** segment.bytes: small segments become one as long as they are not larger together. */
+  readonly segmentBytes: number
+  /** Keys are looked at from here on: where the last call ended that had no memory for all of them. Default: the local start. */
+  readonly dirtyFrom?: Offset
+  /** Tombstones from here on stay. Default: none do for this reason. */
+  readonly tombstonesUpTo?: Offset
+  /** Absent only for a log without transactional batches. */
+  readonly transactions?: CompactedTransactions
+  /** For the keys of one call, roughly. */
+  readonly keyBytesMax?: number
+  /** Awaited after each piece of work (128 KiB that were read); the caller sets the pace. It may throw to end the call. */
+  readonly pause?: () => Promise<void>
+  /** Asked before anything is replaced: false when the log is no longer the one that was read. */
+  readonly isCurrent?: () => boolean
+}
+
+export type CompactionResult =
+  /** No sealed segment lies below `upTo`. */
+  | { readonly kind: 'nothing' }
+  | {
+      readonly kind: 'compacted'
+      /** Keys were looked at up to here; below the sealed end when memory was short: go on from here. */
+      readonly cleanedTo: Offset
+      /** End of the sealed segments that could be compacted. */
+      readonly sealedTo: Offset
+      readonly records: number
+      readonly kept: number
+      readonly bytesBefore: number
+      readonly bytesAfter: number
+      /** When the last of the tombstones that are left may go; absent: none says so. */
+      readonly deleteHorizonMs?: number
+      /** The offsets of the abort markers that are left, ascending; absent: there are none. */
+      readonly abortsKept?: readonly Offset[]
+    }
+  /** What was replaced until then stays so. */
+  | { readonly kind: 'interrupted'; readonly why: string }
+
+/** As Kafka's `log.cleaner.dedupe.buffer.size`: four million keys. */
+const KEY_BYTES_MAX = 128 * 1024 * 1024
+const READ_BYTES = 128 * 1024
+/** What is known of a producer. */
+const PRODUCER_BYTES = 128
+
+const NO_TRANSACTIONS: CompactedTransactions = {
+  abortedIn() {
+    assert(false, 'a log with transactional batches is compacted without its aborted index')
+    return []
+  },
+  isRemembered: () => true,
+}
+
+/** One call of `compactOnce`. */
+interface Pass extends CompactionOptions {
+  readonly cleaner: TransactionCleaner
+}
+
+/** Compacts what may be compacted, once. Rejects with what `pause` throws, and on batches that can't be read. */
+export async function compactOnce(log: CompactableLog, options: CompactionOptions): Promise<CompactionResult> {
+  const sealed = log
+    .segments()
+    .slice(0, -1)
+    .filter((segment) => segment.endOffset <= options.upTo)
+  const sealedTo = sealed.at(-1)?.endOffset
+  if (sealedTo === undefined) return { kind: 'nothing' }
+  const totals = { records: 0, kept: 0, bytesBefore: 0, bytesAfter: 0 }
+  let deleteHorizonMs = NO_HORIZON
+  const cleaner = new TransactionCleaner(options.transactions ?? NO_TRANSACTIONS)
+  const pass = { ...options, cleaner }
+  try {
+    const newest = await findNewest(log, sealedTo, pass)
+    const touched = sealed.filter((segment) => segment.baseOffset < newest.upTo)
+    for (const group of groupSegments(touched, options.segmentBytes)) {
+      const done = await rewriteGroup(log, group, newest, pass)
+      if (done === undefined) return { kind: 'interrupted', why: 'the segments changed' }
+      totals.records += done.records
+      totals.kept += done.kept
+      totals.bytesBefore += done.bytesBefore
+      totals.bytesAfter += done.bytesAfter
+      deleteHorizonMs = Math.max(deleteHorizonMs, done.deleteHorizonMs)
+    }
+    return {
+      kind: 'compacted',
+      cleanedTo: newest.upTo,
+      sealedTo,
+      ...totals,
+      ...(deleteHorizonMs === NO_HORIZON ? {} : { deleteHorizonMs }),
+      ...(cleaner.abortsKept.length === 0 ? {} : { abortsKept: cleaner.abortsKept }),
+    }
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error
+    return { kind: 'interrupted', why: error.message }
+  }
+}
+
+/** Of each key the offset of its newest record, as far as it goes. */
+export interface NewestOffsets {
+  readonly offsets: Pick<KeyOffsets, 'get'>
+  /**
+   * Of each producer the base offsets of its last batches, as many as it may send again: they keep their sequences, even without
+   * records.
+   */
+  readonly lastOfProducer: ReadonlyMap<number, readonly Offset[]>
+  /** Exclusive. */
+  readonly upTo: Offset
+}
+
+/** `expired`: a tombstone that nothing outlives goes. `tombstones.upTo` bounds which of them may. */
+export function fateOf(
+  record: FilterRecord,
+  newest: NewestOffsets,
+  tombstones: { readonly upTo: Offset; readonly before: number },
+): 'stays' | 'outlived' | 'expired' {
+  if (record.offset >= newest.upTo) return 'stays'
+  // As in Kafka: a record without a key has no place in a compacted log.
+  if (record.key === null) return 'outlived'
+  const latest = newest.offsets.get(record.key)
+  if (latest !== undefined && record.offset < latest) return 'outlived'
+  if (record.hasValue) return 'stays'
+  // One that this pass does not know to be the newest may still have to end older values.
+  const mayGo = latest === record.offset && record.offset < tombstones.upTo
+  return mayGo && record.timestampMs < tombstones.before ? 'expired' : 'stays'
+}
+
+async function findNewest(log: CompactableLog, end: Offset, options: Pass): Promise<NewestOffsets> {
+  const offsets = new KeyOffsets()
+  const lastOfProducer = new Map<number, Offset[]>()
+  const bytesMax = options.keyBytesMax ?? KEY_BYTES_MAX
+  const from = asOffset(Math.max(log.localStart, options.dirtyFrom ?? 0))
+  let upTo = from
+  for await (const { chunk, at } of batchesOf(log, { from: upTo, end }, options)) {
+    const baseOffset = header.baseOffsetAt(chunk, at)
+    if (header.isControlAt(chunk, at)) {
+      options.cleaner.noteMarker(baseOffset)
+    } else if (!options.cleaner.isAborted(chunk, at)) {
+      // One batch is always looked at, or there would be no progress.
+      if (offsets.bytes + lastOfProducer.size * PRODUCER_BYTES > bytesMax) break
+      for (const { key, offset } of recordsWithoutHeaders(chunk, at)) {
+        if (key === null || offset < log.logStart) continue
+        offsets.set(key, offset)
+      }
+    }
+    const producerId = header.producerIdAt(chunk, at)
+    if (producerId >= 0 && !header.isTransactionalAt(chunk, at)) {
+      const last = lastOfProducer.get(producerId) ?? []
+      if (last.length === BATCHES_PER_PRODUCER) last.shift()
+      last.push(baseOffset)
+      lastOfProducer.set(producerId, last)
+    }
+    upTo = header.nextOffsetAt(chunk, at)
+  }
+  // Of these some of the last batches may lie below what was looked at: all that are there stay as they are, until a call looks at all.
+  for (const [producerId, { length }] of from > log.localStart ? lastOfProducer : []) {
+    if (length < BATCHES_PER_PRODUCER) lastOfProducer.delete(producerId)
+  }
+  return { offsets, lastOfProducer, upTo }
+}
+
+/** Neighbours that fit into one segment together (Kafka's `groupSegmentsBySize`). */
+export function groupSegments(segments: readonly SegmentInfo[], bytesMax: number): (readonly SegmentInfo[])[] {
+  const groups: SegmentInfo[][] = []
+  let bytes = 0
+  for (const segment of segments) {
+    const group = groups.at(-1)
+    const base = group?.[0]?.baseOffset ?? segment.baseOffset
+    const fits = bytes + segment.bytes <= bytesMax && segment.endOffset - base < FILLER_OFFSETS_MAX
+    if (group !== undefined && fits) {
+      group.push(segment)
+      bytes += segment.bytes
+    } else {
+      groups.push([segment])
+      bytes = segment.bytes
+    }
+  }
+  return groups
+}
+
+interface GroupTotals {
+  readonly records: number
+  readonly kept: number
+  readonly bytesBefore: number
+  readonly bytesAfter: number
+  /** The last one, or `NO_HORIZON`. */
+  readonly deleteHorizonMs: number
+}
+
+/** Undefined when the segments can't be replaced now. */
+async function rewriteGroup(
+  log: CompactableLog,
+  group: readonly SegmentInfo[],
+  newest: NewestOffsets,
+  options: Pass,
+): Promise<GroupTotals | undefined> {
+  const range = { from: group[0]!.baseOffset, to: group.at(-1)!.endOffset }
+  const rewriter = await log.rewriteSegments(range)
+  if (rewriter === undefined) return undefined
+  try {
+    const output = new CompactionOutput(range.from, (bytes) => rewriter.write(bytes))
+    const from = asOffset(Math.max(range.from, log.localStart))
+    for await (const { chunk, at } of batchesOf(log, { from, end: range.to }, options)) {
+      const batch = header.isControlAt(chunk, at)
+        ? compactMarker(chunk, at, newest, options)
+        : compactBatch(chunk, at, newest, options, options.cleaner)
+      await output.add(batch)
+    }
+    await output.flush()
+    const bytesBefore = group.reduce((sum, segment) => sum + segment.bytes, 0)
+    const { records, kept, bytes: bytesAfter, tombstonesRemovedBelow, deleteHorizonMs } = output
+    const totals = { records, kept, bytesBefore, bytesAfter, deleteHorizonMs }
+    // A segment that would come out as it is stays.
+    const isSame = bytesAfter === bytesBefore && records === kept && !output.saysMore
+    if (group.length === 1 && isSame) return totals
+    if (options.isCurrent?.() === false) return undefined
+    return (await rewriter.commit({ tombstonesRemovedBelow })) ? totals : undefined
+  } finally {
+    await rewriter.abandon()
+  }
+}
+
+export function compactBatch(
+  chunk: Uint8Array,
+  at: number,
+  newest: NewestOffsets,
+  options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons' | 'tombstonesUpTo'>,
+  cleaner = new TransactionCleaner(NO_TRANSACTIONS),
+): CompactedBatch {
+  const same = unchanged(chunk, at)
+  if (isFillerAt(chunk, at)) return { ...same, bytes: undefined }
+  const { base, last, epoch } = same
+  const upTo = options.tombstonesUpTo ?? newest.upTo
+  const tombstones = { upTo, before: expiryOf(chunk, at, options) }
+  // Only what this pass has looked at was met by it.
+  const horizonMs =
+    options.deleteHorizons === true && last < newest.upTo
+      ? horizonOf(options.now, options.deleteRetentionMs)
+      : undefined
+  let tombstonesRemovedBelow = 0
+  const keep = (record: FilterRecord): boolean => {
+    const fate = fateOf(record, newest, tombstones)
+    if (fate === 'expired') tombstonesRemovedBelow = record.offset + 1
+    return fate === 'stays'
+  }
+  const {
+    batch,
+    records,
+    kept,
+    tombstones: left,
+  } = cleaner.isAborted(chunk, at)
+    ? { batch: undefined, records: same.records, kept: 0, tombstones: 0 }
+    : filterBatch(chunk, at, keep, horizonMs)
+  const isTransactional = header.isTransactionalAt(chunk, at)
+  const isNeeded = isTransactional ? cleaner.isRemembered(chunk, at) : keepsSequence(chunk, at, newest)
+  const bytes = batch ?? (isNeeded ? emptiedBatch(chunk, at) : undefined)
+  if (isTransactional) cleaner.noteBatch(header.producerIdAt(chunk, at), bytes !== undefined)
+  const removed = asOffset(tombstonesRemovedBelow)
+  const before = deleteHorizonAt(chunk, at)
+  const after = batch && deleteHorizonAt(batch, 0)
+  return {
+    base,
+    last,
+    epoch,
+    bytes,
+    records,
+    kept,
+    tombstonesRemovedBelow: removed,
+    deleteHorizonMs: left > 0 ? (after ?? NO_HORIZON) : NO_HORIZON,
+    saysMore: before === undefined && after !== undefined,
+  }
+}
+
+function compactMarker(
+  chunk: Uint8Array,
+  at: number,
+  newest: NewestOffsets,
+  { cleaner, now, deleteRetentionMs, tombstonesUpTo = newest.upTo }: Pass,
+): CompactedBatch {
+  const same = unchanged(chunk, at)
+  const fate = cleaner.fateOfMarker(chunk, at, { nowMs: now, removableBelow: tombstonesUpTo })
+  if (fate === 'stays') return same
+  if (fate === 'waits') return { ...same, deleteHorizonMs: header.baseTimestampAt(chunk, at) }
+  if (fate === 'goes') {
+    return { ...same, bytes: undefined, kept: 0, tombstonesRemovedBelow: asOffset(same.last + 1) }
+  }
+  const deleteHorizonMs = horizonOf(now, deleteRetentionMs)
+  const bytes = markerWithHorizon(chunk, at, deleteHorizonMs)
+  return { ...same, bytes, deleteHorizonMs, saysMore: true }
+}
+
+const horizonOf = (nowMs: number, deleteRetentionMs: number): number =>
+  Math.min(nowMs + deleteRetentionMs, Number.MAX_SAFE_INTEGER)
+
+function unchanged(chunk: Uint8Array, at: number): CompactedBatch {
+  const records = header.recordCountAt(chunk, at)
+  return {
+    base: header.baseOffsetAt(chunk, at),
+    last: header.lastOffsetAt(chunk, at),
+    epoch: header.leaderEpochAt(chunk, at),
+    bytes: chunk.subarray(at, at + header.batchBytesAt(chunk, at)),
+    records,
+    kept: records,
+    tombstonesRemovedBelow: asOffset(0),
+    deleteHorizonMs: NO_HORIZON,
+    saysMore: false,
+  }
+}
+
+/** Tombstones with a timestamp before it may go. */
+function expiryOf(
+  bytes: Uint8Array,
+  at: number,
+  options: Pick<CompactionOptions, 'now' | 'deleteRetentionMs' | 'deleteHorizons'>,
+): number {
+  const { now, deleteRetentionMs, deleteHorizons = false } = options
+  const horizonMs = deleteHorizonAt(bytes, at)
+  if (horizonMs !== undefined) return now > horizonMs ? Infinity : -Infinity
+  return deleteHorizons ? -Infinity : now - deleteRetentionMs
+}
+
+/** Whether the batch is one of the last of its producer, as far as is known. */
+function keepsSequence(bytes: Uint8Array, at: number, newest: NewestOffsets): boolean {
+  const producerId = header.producerIdAt(bytes, at)
+  if (producerId < 0) return false
+  const oldest = newest.lastOfProducer.get(producerId)?.[0]
+  return oldest === undefined || header.baseOffsetAt(bytes, at) >= oldest
+}
+
+async function* batchesOf(
+  log: CompactableLog,
+  range: { readonly from: Offset; readonly end: Offset },
+  { pause, cleaner }: Pass,
+): AsyncGenerator<{ readonly chunk: Uint8Array; readonly at: number }> {
+  for (let { from } = range; from < range.end;) {
+    const read = await log.read({ from, below: range.end, maxBytes: READ_BYTES })
+    if (read.bytes === 0) throw new StoreError('offset-out-of-range', `nothing at offset ${from}`)
+    await cleaner.prepare(from, read)
+    for (const chunk of read.chunks) {
+      for (const at of header.batchesIn(chunk)) yield { chunk, at }
+    }
+    from = read.next
+    await pause?.()
+  }
+}

@@ -1,0 +1,203 @@
+// When a replica is compacted: once enough of it is new, on from where memory ended, and with the tombstones that another
+// replica needs.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLocalStart, asOffset, type Offset } from '../../base/brand.ts'
+import { dataRecordsIn } from '../../records/read.ts'
+import type { StoredLog } from '../../storage/store.ts'
+import type { CompactionResult } from './compaction.ts'
+import { Compactor } from './compactor.ts'
+import { append, COMPACTION_NOW, Machine, seal, value } from '../testing/compactable.ts'
+
+const CONFIG = {
+  'delete.retention.ms': 1000,
+  'max.compaction.lag.ms': Number.MAX_SAFE_INTEGER,
+  'min.cleanable.dirty.ratio': 0.5,
+  'min.compaction.lag.ms': 0,
+  'segment.bytes': 600,
+}
+
+interface Rig {
+  readonly machine: Machine
+  readonly log: StoredLog
+  readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset }
+  readonly compactor: Compactor
+  readonly clock: { ms: number }
+  /** Of formats. */
+  readonly level: { inForce: number }
+  run(changed?: Partial<typeof CONFIG>): Promise<CompactionResult | undefined>
+}
+
+async function rig(): Promise<Rig> {
+  const machine = new Machine()
+  const log = await machine.open()
+  const replica = {
+    highWatermark: asOffset(0),
+    released: asOffset(0),
+    tombstonesKeptFrom: asOffset(1_000_000),
+    get logStart() {
+      return log.logStart
+    },
+    get localStart() {
+      return asLocalStart(replica.released)
+    },
+    segments: () => log.segments(),
+    read: log.read.bind(log),
+    rewriteSegments: log.rewriteSegments.bind(log),
+  }
+  const nothing = (): void => {}
+  const logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
+  const clock = { ms: COMPACTION_NOW, nowMs: () => clock.ms, monotonicMs: () => 0 }
+  const level = { inForce: 1 }
+  const env = { clock, log: { ...logger, child: () => ({ ...logger, child: () => assert.fail() }) } }
+  const compactor = new Compactor(replica, env, () => level.inForce, {
+    get cleanableEnd() {
+      return replica.highWatermark
+    },
+    abortedIn: () => [],
+    isRemembered: () => false,
+    onCompacted: nothing,
+  })
+  const run = (changed: Partial<typeof CONFIG> = {}) =>
+    machine.do(compactor.run({ ...CONFIG, ...changed }, () => Promise.resolve()))
+  return { machine, log, replica, compactor, clock, level, run }
+}
+
+async function write({ machine, log, replica }: Rig, count: number): Promise<void> {
+  for (let i = 0; i < count; i++) append(log, [{ key: `k${i % 3}`, value: value(i) }])
+  await seal(machine, log)
+  replica.highWatermark = log.end.offset
+}
+
+test('nothing is replaced once compaction is no longer wanted', async () => {
+  const world = await rig()
+  await write(world, 30)
+  const before = world.log.segments()
+  let isWanted = true
+  const pause = async (): Promise<void> => void (isWanted = false)
+  const result = await world.machine.do(world.compactor.run(CONFIG, pause, () => isWanted))
+  assert.equal(result?.kind, 'interrupted')
+  assert.deepEqual(world.log.segments(), before)
+})
+
+test('it waits until enough of the sealed segments is new, and below the commit', async () => {
+  const world = await rig()
+  await write(world, 20)
+  const { replica } = world
+  replica.highWatermark = asOffset(0)
+  assert.equal(await world.run(), undefined)
+  replica.highWatermark = world.log.end.offset
+  assert.equal((await world.run())?.kind, 'compacted')
+  assert.equal(await world.run(), undefined)
+  await write(world, 20)
+  assert.equal((await world.run())?.kind, 'compacted')
+})
+
+test('less than half of it new is not enough', async () => {
+  const world = await rig()
+  // Distinct keys: nothing gets smaller.
+  for (let i = 0; i < 40; i++) append(world.log, [{ key: `unique ${i}`, value: value(i) }])
+  await seal(world.machine, world.log)
+  world.replica.highWatermark = world.log.end.offset
+  assert.equal((await world.run())?.kind, 'compacted')
+  await write(world, 3)
+  assert.equal(await world.run(), undefined)
+})
+
+test('a log that was cut back below what was compacted counts as new', async () => {
+  const world = await rig()
+  await write(world, 20)
+  assert.equal((await world.run())?.kind, 'compacted')
+  world.compactor.onTruncated(world.log.end.offset)
+  assert.equal(await world.run(), undefined)
+  world.compactor.onTruncated(asOffset(3))
+  assert.equal((await world.run())?.kind, 'compacted')
+})
+
+test('one that is cut back meanwhile is not replaced any more', async () => {
+  const world = await rig()
+  await write(world, 20)
+  const { machine, compactor } = world
+  let reads = 0
+  const running = compactor.run(CONFIG, async () => {
+    if (++reads === 1) compactor.onTruncated(asOffset(0))
+  })
+  assert.equal((await machine.do(running))?.kind, 'interrupted')
+})
+
+test('tombstones that another replica needs stay', async () => {
+  for (const keptFrom of [0, 1, 2]) {
+    const world = await rig()
+    world.replica.tombstonesKeptFrom = asOffset(keptFrom)
+    append(world.log, [{ key: 'k0', value: null, timestampMs: 1 }])
+    append(world.log, [{ key: 'gone', value: null, timestampMs: 1 }])
+    await write(world, 6)
+    assert.equal((await world.run())?.kind, 'compacted')
+    assert.equal(world.log.tombstonesRemovedBelow, keptFrom < 2 ? 0 : 2)
+  }
+})
+
+test('tombstones stay while older records are in the bucket, which may have what they end', async () => {
+  for (const released of [0, 1]) {
+    const world = await rig()
+    append(world.log, [{ key: 'gone', value: value(1), timestampMs: 1 }])
+    append(world.log, [{ key: 'gone', value: null, timestampMs: 1 }])
+    await write(world, 6)
+    world.replica.released = asOffset(released)
+    assert.equal((await world.run())?.kind, 'compacted')
+    assert.equal(world.log.tombstonesRemovedBelow, released === 0 ? 2 : 0)
+  }
+})
+
+test('what is young stays as it is, and what is new for too long is enough by itself', async () => {
+  const world = await rig()
+  for (let i = 0; i < 40; i++) {
+    append(world.log, [{ key: `unique ${i}`, value: value(i), timestampMs: COMPACTION_NOW - 500 }])
+  }
+  await seal(world.machine, world.log)
+  world.replica.highWatermark = world.log.end.offset
+  assert.equal(await world.run({ 'min.compaction.lag.ms': 501 }), undefined)
+  assert.equal((await world.run({ 'min.compaction.lag.ms': 499 }))?.kind, 'compacted')
+  // Of the rest, the record that sealed the segments, little is new.
+  append(world.log, [{ key: 'one', value: value(1), timestampMs: COMPACTION_NOW - 100 }])
+  await seal(world.machine, world.log)
+  world.replica.highWatermark = world.log.end.offset
+  assert.equal(await world.run(), undefined)
+  assert.equal(await world.run({ 'max.compaction.lag.ms': 1_000 }), undefined)
+  assert.equal((await world.run({ 'max.compaction.lag.ms': 50 }))?.kind, 'compacted')
+})
+
+test('a tombstone goes delete.retention.ms after the compaction that first met it, however old it is', async () => {
+  const world = await rig()
+  const { machine, log, clock, level } = world
+  level.inForce = 2
+  append(log, [
+    { key: 'gone', value: null, timestampMs: 1 },
+    { key: 'kept', value: 'text', timestampMs: 70_000 },
+  ])
+  await write(world, 9)
+  const left = async (): Promise<[key: string, timestampMs: number][]> => {
+    const read = await machine.do((async () => log.read({ from: asOffset(0), below: asOffset(2), maxBytes: 1 }))())
+    return read.chunks.flatMap((chunk) =>
+      [...dataRecordsIn(chunk)].map(({ key, timestampMs }): [string, number] => [
+        Buffer.from(key ?? []).toString(),
+        timestampMs,
+      ]),
+    )
+  }
+  const both = [
+    ['gone', 1],
+    ['kept', 70_000],
+  ]
+  assert.equal((await world.run())?.kind, 'compacted')
+  assert.deepEqual(await left(), both)
+  // Nothing else is new.
+  clock.ms += CONFIG['delete.retention.ms']
+  assert.equal(await world.run(), undefined)
+  clock.ms += 1
+  assert.equal((await world.run())?.kind, 'compacted')
+  assert.deepEqual(await left(), [['kept', 70_000]])
+  clock.ms += 100 * 60_000
+  assert.equal(await world.run(), undefined)
+})

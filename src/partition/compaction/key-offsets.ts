@@ -1,0 +1,103 @@
+// Of each key an offset: what a compaction must know of a log, in 32 bytes a key. The table consists of many small ones, since one that
+// grows is written anew in one turn of the event loop.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { DIGEST_WORDS, digestKey } from '../../records/key-digest.ts'
+
+const TABLES = 256
+const SLOTS_MIN = 8
+/** Of the slots. */
+const FILLED_MAX = 0.75
+/** What a key takes, where its table is as full as it may be. */
+const KEY_BYTES = 32
+
+/** Open addressing: a key lies in the first free slot from its own on. */
+class Table {
+  #words = new Int32Array(SLOTS_MIN * DIGEST_WORDS)
+  /** One more than the offset; 0 where the slot is free. */
+  #offsets = new Float64Array(SLOTS_MIN)
+  #size = 0
+
+  get(words: Int32Array): number {
+    return this.#offsets[this.#slotOf(words)]! - 1
+  }
+
+  /** True where the key is new. */
+  set(words: Int32Array, offset: number): boolean {
+    const slot = this.#slotOf(words)
+    const isNew = this.#offsets[slot] === 0
+    this.#offsets[slot] = offset + 1
+    if (!isNew) return false
+    this.#words.set(words, slot * DIGEST_WORDS)
+    this.#size += 1
+    if (this.#size > this.#offsets.length * FILLED_MAX) this.#grow()
+    return true
+  }
+
+  #slotOf(words: Int32Array): number {
+    const mask = this.#offsets.length - 1
+    const [a, b, c, d] = words as unknown as readonly [number, number, number, number]
+    for (let slot = mix(a, b, c, d) & mask; ; slot = (slot + 1) & mask) {
+      if (this.#offsets[slot] === 0) return slot
+      const at = slot * DIGEST_WORDS
+      const known = this.#words
+      if (known[at] === a && known[at + 1] === b && known[at + 2] === c && known[at + 3] === d) {
+        return slot
+      }
+    }
+  }
+
+  #grow(): void {
+    const [words, offsets] = [this.#words, this.#offsets]
+    this.#words = new Int32Array(words.length * 2)
+    this.#offsets = new Float64Array(offsets.length * 2)
+    for (const [i, offset] of offsets.entries()) {
+      if (offset === 0) continue
+      const key = words.subarray(i * DIGEST_WORDS, (i + 1) * DIGEST_WORDS)
+      const slot = this.#slotOf(key)
+      this.#words.set(key, slot * DIGEST_WORDS)
+      this.#offsets[slot] = offset
+    }
+  }
+}
+
+export class KeyOffsets {
+  readonly #tables = Array.from({ length: TABLES }, () => new Table())
+  readonly #digest = new Int32Array(DIGEST_WORDS)
+  #size = 0
+
+  get size(): number {
+    return this.#size
+  }
+
+  /** Roughly. */
+  get bytes(): number {
+    return this.#size * KEY_BYTES
+  }
+
+  get(key: Uint8Array): Offset | undefined {
+    const offset = this.#tableOf(key).get(this.#digest)
+    return offset < 0 ? undefined : asOffset(offset)
+  }
+
+  set(key: Uint8Array, offset: Offset): void {
+    if (this.#tableOf(key).set(this.#digest, offset)) this.#size += 1
+  }
+
+  /** The key's digest lies in `#digest` then. */
+  #tableOf(key: Uint8Array): Table {
+    digestKey(key, this.#digest)
+    const [a, b, c, d] = this.#digest as unknown as readonly [number, number, number, number]
+    // Other bits than those that choose the slot.
+    return this.#tables[mix(a, b, c, d) >>> 24]!
+  }
+}
+
+/** Keys that stand for themselves are alike in most of their bits. */
+function mix(a: number, b: number, c: number, d: number): number {
+  let mixed = Math.imul(a, 0x85eb_ca6b) ^ b
+  mixed = Math.imul(mixed ^ (mixed >>> 15), 0xc2b2_ae35) ^ c
+  mixed = Math.imul(mixed ^ (mixed >>> 13), 0x27d4_eb2f) ^ d
+  mixed = Math.imul(mixed ^ (mixed >>> 16), 0x1656_67b1)
+  return mixed ^ (mixed >>> 15)
+}

@@ -1,0 +1,180 @@
+// Producer state: sequences, epochs, the window of five, expiry, snapshots.
+
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import fc from 'fast-check'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { KNOWN_LEVELS, Level } from '../../base/format-level.ts'
+import { stampBatch } from '../../records/batch-header.ts'
+import { batchOf, NOW_MS } from '../testing/fixture.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot } from './producer-snapshot.ts'
+import { endOfBatch, ProducerState } from './producer-state.ts'
+
+const batch = (baseSequence: number, count = 1, producerEpoch = 0, producerId = 7): Uint8Array =>
+  batchOf(
+    Array.from({ length: count }, (_, i) => `v${i}`),
+    { producer: { producerId, producerEpoch, baseSequence } },
+  )
+
+function appender(state: ProducerState) {
+  let next = 0
+  return (bytes: Uint8Array, count = 1, leaderEpoch = 1): void => {
+    stampBatch(bytes, 0, asOffset(next), asLeaderEpoch(leaderEpoch))
+    state.observe(bytes, 0, NOW_MS)
+    next += count
+  }
+}
+
+test('sequences follow each other; one of the last five again is a duplicate of the original', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  for (let i = 0; i < 6; i++) {
+    assert.equal(state.check(batch(i * 2, 2), 0).kind, 'next')
+    append(batch(i * 2, 2), 2, 3)
+  }
+  const again = state.check(batch(2, 2), 0)
+  assert.ok(again.kind === 'duplicate')
+  assert.equal(again.original.baseOffset, 2)
+  assert.deepEqual(endOfBatch(again.original), { epoch: 3, offset: 4 })
+  // Of the sixth back it is known that it was there; a part of a batch is no duplicate, and a gap is a gap.
+  assert.equal(state.check(batch(0, 2), 0).kind, 'old-duplicate')
+  assert.equal(state.check(batch(2, 1), 0).kind, 'out-of-order')
+  assert.equal(state.check(batch(13, 1), 0).kind, 'out-of-order')
+  assert.equal(state.check(batch(12, 1), 0).kind, 'next')
+})
+
+test('an unknown producer may start anywhere, a new epoch only at 0, an old epoch not at all', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  assert.equal(state.check(batch(41), 0).kind, 'next')
+  append(batch(41))
+  assert.equal(state.check(batch(42, 1, 1), 0).kind, 'out-of-order')
+  assert.equal(state.check(batch(0, 1, 1), 0).kind, 'next')
+  append(batch(0, 1, 1))
+  assert.equal(state.check(batch(42), 0).kind, 'stale-epoch')
+  assert.equal(state.check(batch(1, 1, 1), 0).kind, 'next')
+})
+
+test('a batch from before the last five is a duplicate only where all since it was seen', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  const kindOf = (sequence: number, count = 1): string => state.check(batch(sequence, count), 0).kind
+  // The producer began elsewhere, or in a topic that had this name: what came before 41 may be nowhere.
+  for (let sequence = 41; sequence < 53; sequence += 2) append(batch(sequence, 2), 2)
+  assert.deepEqual([kindOf(41, 2), kindOf(39, 2), kindOf(40, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
+  // It reaches into what is remembered.
+  assert.equal(kindOf(41, 3), 'out-of-order')
+  const found = state.check(batch(41, 2), 0)
+  assert.ok(found.kind === 'old-duplicate')
+  assert.equal(found.oldest.firstSequence, 43)
+  // A gap, as compaction leaves them.
+  append(batch(55))
+  for (let sequence = 56; sequence < 61; sequence++) append(batch(sequence))
+  assert.deepEqual([kindOf(55), kindOf(51, 2), kindOf(41, 2)], ['old-duplicate', 'out-of-order', 'out-of-order'])
+  for (let sequence = 0; sequence < 6; sequence++) append(batch(sequence, 1, 1))
+  assert.equal(state.check(batch(0, 1, 1), 0).kind, 'old-duplicate')
+  assert.equal(kindOf(55), 'stale-epoch')
+  state.expire(NOW_MS + 1000, 1000)
+  for (let sequence = 6; sequence < 11; sequence++) append(batch(sequence, 1, 1))
+  assert.equal(state.check(batch(5, 1, 1), 0).kind, 'out-of-order')
+})
+
+test('a batch from before the last five is known also where sequences began anew since', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  append(batch(0x7ffffffe, 4), 4)
+  for (let sequence = 2; sequence < 7; sequence++) append(batch(sequence))
+  assert.equal(state.check(batch(0x7ffffffe, 4), 0).kind, 'old-duplicate')
+  assert.equal(state.check(batch(0x7ffffffd, 4), 0).kind, 'out-of-order')
+})
+
+test('sequences wrap from 2^31-1 to 0, also inside a batch', () => {
+  const state = new ProducerState()
+  const append = appender(state)
+  append(batch(0x7fffffff))
+  assert.equal(state.check(batch(0), 0).kind, 'next')
+  const other = new ProducerState()
+  const appendOther = appender(other)
+  appendOther(batch(0x7ffffffe, 4), 4)
+  assert.equal(other.check(batch(2), 0).kind, 'next')
+  assert.equal(other.check(batch(0), 0).kind, 'out-of-order')
+  assert.equal(other.check(batch(0x7ffffffe, 4), 0).kind, 'duplicate')
+})
+
+test('producers that were not seen for long are forgotten', () => {
+  const state = new ProducerState()
+  appender(state)(batch(5))
+  state.expire(NOW_MS + 999, 1000)
+  assert.equal(state.size, 1)
+  state.expire(NOW_MS + 1000, 1000)
+  assert.equal(state.size, 0)
+  assert.equal(state.check(batch(9), 0).kind, 'next')
+})
+
+test('a snapshot gives the same state back; any damage is noticed', () => {
+  fc.assert(
+    fc.property(
+      fc.array(fc.tuple(fc.integer({ min: 0, max: 20 }), fc.integer({ min: 0, max: 3 })), { maxLength: 60 }),
+      fc.nat(),
+      (appends, damageAt) => {
+        const state = new ProducerState()
+        const append = appender(state)
+        const sequences = new Map<string, number>()
+        for (const [producerId, epoch] of appends) {
+          const key = `${producerId}/${epoch}`
+          const sequence = sequences.get(key) ?? 0
+          append(batch(sequence, 1, epoch, producerId))
+          sequences.set(key, sequence + 1)
+        }
+        const bytes = encodeProducerSnapshot(state, KNOWN_LEVELS.max)
+        assert.deepEqual(decodeProducerSnapshot(bytes), [...state.entries()])
+        bytes[damageAt % bytes.length]! ^= 0x10
+        assert.equal(decodeProducerSnapshot(bytes), undefined)
+        assert.equal(decodeProducerSnapshot(bytes.subarray(0, damageAt % bytes.length)), undefined)
+      },
+    ),
+  )
+})
+
+/** By the first level that writes it so. */
+const FIXTURES = [
+  { name: 'producer-snapshot-v1', level: Level.FIRST, logAppendTimeMs: undefined },
+  { name: 'producer-snapshot-v2', level: Level.PRODUCERS_APPEND_TIMES, logAppendTimeMs: NOW_MS },
+] as const
+
+const fileOf = (name: string): string => join(import.meta.dirname, '..', 'fixtures', `${name}.bin`)
+
+function fixtureState(logAppendTimeMs: number | undefined): ProducerState {
+  const state = new ProducerState()
+  const append = appender(state)
+  for (let i = 0; i < 7; i++) append(batch(i * 2, 2), 2, 3)
+  append(batch(0, 1, 4, 9), 1, 5)
+  if (logAppendTimeMs === undefined) return state
+  for (const entry of state.entries()) {
+    // One was appended before the topic used LogAppendTime.
+    entry.batches = entry.batches.map((one, i) => (i === 0 ? one : { ...one, logAppendTimeMs }))
+  }
+  return state
+}
+
+for (const { name, level, logAppendTimeMs } of FIXTURES) {
+  if (process.env['CHRONIK_WRITE_FIXTURE'] === name) {
+    test(`write ${name}`, () => {
+      const file = fileOf(name)
+      assert.ok(!existsSync(file), `${file} is there, and fixtures never change`)
+      writeFileSync(file, encodeProducerSnapshot(fixtureState(logAppendTimeMs), level))
+    })
+  }
+
+  test(`${name} is read for ever`, () => {
+    const entries = decodeProducerSnapshot(readFileSync(fileOf(name)))
+    assert.deepEqual(entries, [...fixtureState(logAppendTimeMs).entries()])
+  })
+
+  test(`${name} is what its level writes`, () => {
+    const written = encodeProducerSnapshot(fixtureState(logAppendTimeMs), level)
+    assert.deepEqual(Buffer.from(written), readFileSync(fileOf(name)))
+  })
+}

@@ -1,0 +1,415 @@
+// What a partition knows of its producers, over truncations, restarts, deletions and damage.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
+import { KNOWN_LEVELS } from '../../base/format-level.ts'
+import { Limiter } from '../../env/limiter.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { stampBatches } from '../../records/batch-header.ts'
+import { aloneIn, aloneOver } from '../../replicated-log/testing/alone.ts'
+import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
+import { MemoryStore } from '../../replicated-log/testing/memory-store.ts'
+import { StoreError } from '../../storage/store.ts'
+import { encodeProducerSnapshot } from './producer-snapshot.ts'
+import { ProducerState } from './producer-state.ts'
+import { at, completed, produced, producer, refusal, values } from '../testing/asking.ts'
+import { batchOf, fixture, NOW_MS, request } from '../testing/fixture.ts'
+
+test('producer state rolls back with the log', async () => {
+  const { log, partition } = fixture()
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  log.autoCommit = false
+  produced(partition, batchOf(['b'], producer(1)))
+  log.loseLeadership()
+  log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
+  assert.equal(partition.producers.inStep, false)
+  await partition.producers.settled()
+  log.autoCommit = true
+  log.lead()
+  const again = produced(partition, batchOf(['b'], producer(1)))
+  assert.equal(again.baseOffset, 1)
+  assert.equal(await again.completed, ErrorCode.NONE)
+  assert.deepEqual(await values(partition.fetch(at(0))), ['0:a', '1:b'])
+})
+
+test('the retry of a batch that is no longer remembered waits for the commit, as the others do', async () => {
+  const { log, partition } = fixture()
+  log.autoCommit = false
+  for (let i = 0; i < 6; i++) produced(partition, batchOf([`${i}`], producer(i)))
+  const again = partition.produce(request(batchOf(['0'], producer(0))))
+  assert.ok(again.kind === 'accepted')
+  assert.equal(again.baseOffset, undefined)
+  assert.equal(log.logEnd.offset, 6)
+  let outcome: ErrorCode | undefined
+  const completing = completed(partition, again).then((error) => (outcome = error))
+  await new Promise((resolve) => setImmediate(resolve))
+  assert.equal(outcome, undefined)
+  log.commit()
+  assert.equal(await completing, ErrorCode.NONE)
+})
+
+test('producer state follows batches that another leader appended', async () => {
+  const { log, partition } = fixture({ log: new ReplicatedLogDouble({ follower: true }) })
+  const foreign = batchOf(['a', 'b'], producer(0))
+  stampBatches(foreign, asOffset(0), asLeaderEpoch(1))
+  log.replicate(foreign, asLeaderEpoch(1))
+  log.lead()
+  const duplicate = produced(partition, batchOf(['a', 'b'], producer(0)))
+  assert.equal(duplicate.baseOffset, 0)
+  assert.equal(await duplicate.completed, ErrorCode.NONE)
+  assert.equal(produced(partition, batchOf(['c'], producer(2))).baseOffset, 2)
+})
+
+test('a restart rebuilds producer state from a snapshot and what came after it', async () => {
+  const { log, partition } = fixture()
+  const filler = 'x'.repeat(900_000)
+  let sequence = 0
+  for (let i = 0; i < 20; i++) {
+    await produced(partition, batchOf([filler], producer(sequence++))).completed
+  }
+  const snapshot = await log.snapshots.latest(log.logEnd.offset)
+  assert.ok(snapshot !== undefined && snapshot.at.offset >= 15 && snapshot.at.offset < 20)
+  const restarted = fixture({ log }).partition
+  assert.equal(refusal(restarted, batchOf(['y'], producer(sequence))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  await restarted.producers.settled()
+  const duplicate = produced(restarted, batchOf([filler], producer(sequence - 3)))
+  assert.equal(duplicate.baseOffset, sequence - 3)
+  assert.equal(produced(restarted, batchOf(['y'], producer(sequence))).baseOffset, sequence)
+})
+
+test('the retry of a batch from before a snapshot answers when that was appended', async () => {
+  const config = { 'message.timestamp.type': 'LogAppendTime' } as const
+  const { log, partition } = fixture({ config })
+  const original = produced(partition, batchOf(['a'], producer(0)))
+  await original.completed
+  assert.equal(original.logAppendTimeMs, NOW_MS)
+  await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
+  const { partition: restarted, clock } = fixture({ log, config })
+  clock.ms += 1000
+  await restarted.producers.settled()
+  const retry = produced(restarted, batchOf(['a'], producer(0)))
+  assert.deepEqual([retry.baseOffset, retry.logAppendTimeMs], [0, NOW_MS])
+})
+
+test('without a usable snapshot the whole log is replayed', async () => {
+  const { log, partition } = fixture()
+  for (let i = 0; i < 7; i++) await produced(partition, batchOf(['a'], producer(i))).completed
+  await log.snapshots.save(log.logEnd, Uint8Array.of(9, 9, 9))
+  const { partition: restarted, logger } = fixture({ log })
+  await restarted.producers.settled()
+  assert.deepEqual(logger.lines, ['a corrupt producer snapshot was skipped'])
+  assert.equal(produced(restarted, batchOf(['a'], producer(6))).baseOffset, 6)
+  assert.equal(produced(restarted, batchOf(['b'], producer(7))).baseOffset, 7)
+})
+
+test('producer state is rebuilt once what was damaged can be read again', async () => {
+  const { log, partition } = fixture()
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  partition.close()
+  const { partition: again, clock } = fixture({ log })
+  const { read } = log
+  log.read = () => {
+    throw new StoreError('corrupt', 'a flipped bit')
+  }
+  await again.producers.settled()
+  clock.ms += 2_000
+  await again.producers.settled()
+  assert.equal(refusal(again, batchOf(['a'], producer(0))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  log.read = read
+  clock.ms += 2_000
+  await again.producers.settled()
+  assert.equal(produced(again, batchOf(['a'], producer(0))).baseOffset, 0)
+})
+
+test('the log start can move past damage once a committed snapshot from there on is here', async () => {
+  const log = new ReplicatedLogDouble({ follower: true })
+  for (let i = 0; i < 4; i++) {
+    const batch = batchOf(['a'], producer(i))
+    stampBatches(batch, asOffset(i), asLeaderEpoch(1))
+    log.replicate(batch, asLeaderEpoch(1))
+  }
+  log.commit()
+  log.voters = [1, 2, 3].map(asNodeId)
+  const { read } = log
+  log.read = (request) => {
+    if (request.from < 3) throw new StoreError('corrupt', 'offsets 0 … 3 are damaged')
+    return read.call(log, request)
+  }
+  const { partition: again, clock } = fixture({ log })
+  let isMoved = false
+  const moved = log.beforeLogStart(asOffset(2))?.then(() => (isMoved = true))
+  const nobody = encodeProducerSnapshot(new ProducerState(), KNOWN_LEVELS.max)
+  const saveAt = async (offset: number): Promise<void> => {
+    await log.snapshots.adopt({ epoch: asLeaderEpoch(1), offset: asOffset(offset) }, nobody)
+    again.producers.onSnapshot()
+    for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
+  }
+  await saveAt(1)
+  assert.ok(!isMoved)
+  await saveAt(2)
+  await moved
+  assert.ok(isMoved)
+  assert.equal(log.beforeLogStart(asOffset(2)), undefined)
+  // The rest is still damaged, and until it is healed nobody with an id can write.
+  assert.ok(!again.producers.inStep)
+  log.read = read
+  clock.ms += 2_000
+  await again.producers.settled()
+  assert.ok(again.producers.inStep)
+})
+
+test('a deletion that a stopping node overtakes leaves the records, and with them what is known of producers', async () => {
+  const { log, partition } = fixture()
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  const deleting = partition.deleteRecords(-1)
+  partition.close()
+  assert.equal((await deleting).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(log.logStart, 0)
+})
+
+test('the log start waits once nobody can keep what is known of producers', async () => {
+  const store = new MemoryStore()
+  const host = aloneOver(store)
+  const opened = await host.open({
+    id: asLogId('t-0'),
+    directory: 't-0',
+    config: { segmentBytes: 1e6, segmentMs: 1e9, indexIntervalBytes: 4096 },
+    voters: aloneIn(store),
+  })
+  const { partition } = fixture({ log: opened })
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  partition.close()
+  void opened.advanceLogStart(asOffset(1))
+  await new Promise((resolve) => setImmediate(resolve))
+  assert.equal(opened.logStart, 0)
+})
+
+test('producers are not forgotten because the clock was put forward', async () => {
+  const { log, clock, partition } = fixture()
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  clock.jumpedMs = 10_000
+  partition.producers.expire(5_000)
+  assert.equal(produced(partition, batchOf(['a'], producer(0))).baseOffset, 0)
+  clock.ms += 10_000
+  partition.producers.expire(5_000)
+  assert.equal(produced(partition, batchOf(['a'], producer(0))).baseOffset, log.highWatermark)
+})
+
+for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
+  const when = new Date(lastSeenMs).getUTCFullYear()
+  test(`a retry is known after a restart though the clock said ${when} before; later it is forgotten`, async () => {
+    const { log, partition } = fixture()
+    await produced(partition, batchOf(['a'], producer(0))).completed
+    for (const entry of partition.producers.state.entries()) entry.lastSeenMs = lastSeenMs
+    await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
+    const { partition: restarted, clock } = fixture({ log })
+    await restarted.producers.settled()
+    clock.ms += 60_000
+    restarted.producers.expire(86_400_000)
+    assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
+    clock.ms += 86_400_000
+    restarted.producers.expire(86_400_000)
+    assert.equal(restarted.producers.state.size, 0)
+  })
+}
+
+test('a retry is known after its records were deleted and the node restarted', async () => {
+  const { log, partition } = fixture()
+  for (let i = 0; i < 3; i++) await produced(partition, batchOf(['a'], producer(i))).completed
+  await produced(partition, batchOf(['other'])).completed
+  assert.deepEqual(await partition.deleteRecords(-1), { error: ErrorCode.NONE, logStart: 4 })
+  const { partition: restarted } = fixture({ log })
+  await restarted.producers.settled()
+  assert.equal(produced(restarted, batchOf(['a'], producer(2))).baseOffset, 2)
+  assert.equal(log.logEnd.offset, 4)
+  assert.equal(produced(restarted, batchOf(['b'], producer(3))).baseOffset, 4)
+})
+
+test('a partition that rests gets a snapshot, one that is busy does not', async () => {
+  const { log, partition } = fixture()
+  const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
+  const append = () => produced(partition, batchOf(['x'.repeat(700_000)])).completed
+  await append()
+  partition.producers.saveWhereResting()
+  await append()
+  partition.producers.saveWhereResting()
+  assert.equal(await latest(), undefined)
+  partition.producers.saveWhereResting()
+  assert.equal(await latest(), 2)
+  partition.producers.saveWhereResting()
+  await append()
+  partition.producers.saveWhereResting()
+  partition.producers.saveWhereResting()
+  assert.equal(await latest(), 2)
+})
+
+test('a log in which the coordinator of groups writes gets snapshots too, so that a restart reads little of it', async () => {
+  const { log } = fixture()
+  const latest = async () => (await log.snapshots.latest(log.logEnd.offset))?.at.offset
+  const batch = batchOf(['offset'])
+  for (const count of [9_999, 1]) {
+    assert.equal(await latest(), undefined)
+    for (let i = 0; i < count; i++) log.append(batch.slice())
+  }
+  assert.equal(await latest(), 10_000)
+})
+
+test('rebuilds of a node wait for each other', async () => {
+  const { log, partition } = fixture()
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  const rebuilds = new Limiter(1)
+  let release = (): void => {}
+  rebuilds.run(() => (release = () => rebuilds.release()))
+  const { partition: restarted } = fixture({ log, rebuilds })
+  await Promise.resolve()
+  assert.equal(restarted.producers.inStep, false)
+  release()
+  await restarted.producers.settled()
+  assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
+})
+
+/** As a follower that has two batches of the producer, the first of them committed. Snapshots are durable once `written` is called. */
+function followerWithSlowDisk() {
+  const log = new ReplicatedLogDouble({ follower: true })
+  const { partition } = fixture({ log })
+  const replicate = (offset: number, epoch: number, batch: Uint8Array): void => {
+    stampBatches(batch, asOffset(offset), asLeaderEpoch(epoch))
+    log.replicate(batch, asLeaderEpoch(epoch))
+  }
+  replicate(0, 1, batchOf(['a'], producer(0)))
+  log.commit()
+  // As the store does it: of several that come faster than they are written, the last one counts.
+  const { save } = log.snapshots
+  let waiting: Parameters<typeof save> | undefined
+  const written = Promise.withResolvers<boolean>()
+  log.snapshots.save = (...snapshot) => {
+    waiting = snapshot
+    return written.promise
+  }
+  const write = async (): Promise<void> => {
+    log.snapshots.save = save
+    written.resolve(waiting === undefined || (await save(...waiting)))
+    for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
+  }
+  return { log, partition, replicate, write }
+}
+
+/** The log start moves past the producer's first batch, the node restarts, and the producer sends it again. */
+async function retryAfterRestart(log: ReplicatedLogDouble): Promise<number> {
+  await log.beforeLogStart(asOffset(1))
+  log.lead()
+  await log.advanceLogStart(asOffset(1))
+  const { partition: restarted } = fixture({ log })
+  await restarted.producers.settled()
+  return produced(restarted, batchOf(['a'], producer(0))).baseOffset
+}
+
+test('the log start waits for another snapshot where the log was cut back while one was written', async () => {
+  const { log, replicate, write } = followerWithSlowDisk()
+  replicate(1, 1, batchOf(['lost']))
+  void log.beforeLogStart(asOffset(1))
+  await new Promise((resolve) => setImmediate(resolve))
+  log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
+  replicate(1, 2, batchOf(['other']))
+  log.commit()
+  await write()
+  assert.equal(await retryAfterRestart(log), 0)
+})
+
+test('the log start waits for the commit of the snapshot that took the place of its own', async () => {
+  const { log, partition, replicate, write } = followerWithSlowDisk()
+  let isMoved = false
+  void log.beforeLogStart(asOffset(1))?.then(() => (isMoved = true))
+  await new Promise((resolve) => setImmediate(resolve))
+  replicate(1, 1, batchOf(['lost']))
+  partition.producers.snapshotWanted()
+  await write()
+  assert.ok(!isMoved)
+  log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
+  assert.equal(await retryAfterRestart(log), 0)
+})
+
+test('a deletion that a new leader overtook leaves no snapshot that counts', async () => {
+  const { log, partition, replicate, write } = followerWithSlowDisk()
+  log.autoCommit = false
+  log.lead()
+  produced(partition, batchOf(['lost']))
+  const deleting = partition.deleteRecords(1)
+  await new Promise((resolve) => setImmediate(resolve))
+  log.loseLeadership()
+  log.truncate({ epoch: asLeaderEpoch(2), offset: asOffset(1) })
+  replicate(1, 4, batchOf(['other']))
+  log.commit()
+  await write()
+  assert.equal((await deleting).error, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+  assert.equal(await retryAfterRestart(log), 0)
+})
+
+test('the log start moves once the disk has room again, though nothing is appended', async () => {
+  const store = new MemoryStore()
+  const log = await aloneOver(store).open({
+    id: asLogId('t-0'),
+    directory: 't-0',
+    config: { segmentBytes: 1e6, segmentMs: 1e9, indexIntervalBytes: 4096 },
+    voters: aloneIn(store),
+  })
+  const { partition } = fixture({ log })
+  for (let i = 0; i < 3; i++) await produced(partition, batchOf(['a'], producer(i))).completed
+  const { snapshots } = log
+  const save = snapshots.save.bind(snapshots)
+  let isFull = true
+  snapshots.save = (position, bytes) => (isFull ? Promise.resolve(false) : save(position, bytes))
+  // As retention does, which goes from one partition to the next only when this is done.
+  let isMoved = false
+  void log.advanceLogStart(asOffset(2)).then(() => (isMoved = true))
+  const turns = async (): Promise<void> => {
+    for (let i = 0; i < 20; i++) await new Promise((resolve) => setImmediate(resolve))
+  }
+  await turns()
+  assert.ok(!isMoved)
+  isFull = false
+  // As housekeeping does now and then.
+  partition.producers.saveWhereResting()
+  await turns()
+  assert.ok(isMoved)
+  assert.equal(log.logStart, 2)
+})
+
+test('no more partitions read their logs at once for log starts than for rebuilds', async () => {
+  const rebuilds = new Limiter(1)
+  let reading = 0
+  let most = 0
+  const deletions: Promise<{ readonly error: ErrorCode }>[] = []
+  for (let i = 0; i < 5; i++) {
+    const { log, partition } = fixture({ rebuilds })
+    await produced(partition, batchOf(['a'], producer(0))).completed
+    // As under load: something is always on its way.
+    log.autoCommit = false
+    produced(partition, batchOf(['b'], producer(1)))
+    const read = log.read.bind(log)
+    log.read = ((...request: Parameters<typeof read>) => {
+      most = Math.max(most, ++reading)
+      return new Promise((resolve) => setImmediate(resolve)).then(() => {
+        reading--
+        return read(...request)
+      })
+    }) as unknown as typeof read
+    deletions.push(partition.deleteRecords(1))
+  }
+  for (const { error } of await Promise.all(deletions)) assert.equal(error, ErrorCode.NONE)
+  assert.equal(most, 1)
+})
+
+test('a deletion writes one snapshot', async () => {
+  const { log, partition } = fixture()
+  await produced(partition, batchOf(['a'], producer(0))).completed
+  const save = log.snapshots.save.bind(log.snapshots)
+  let saved = 0
+  log.snapshots.save = (...snapshot) => {
+    saved++
+    return save(...snapshot)
+  }
+  assert.equal((await partition.deleteRecords(1)).error, ErrorCode.NONE)
+  assert.equal(saved, 1)
+})

@@ -1,0 +1,130 @@
+// What is known of a partition's producers, as snapshots beside its log: which of them count, and how the next is made.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { Logger } from '../../env/env.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { StoreError, type StoredBytes } from '../../storage/store.ts'
+import { eachBatch } from '../batches.ts'
+import {
+  decodeProducerImage,
+  decodeProducerSnapshot,
+  encodeProducerSnapshot,
+  type ProducerImage,
+} from './producer-snapshot.ts'
+import { ProducerState } from './producer-state.ts'
+import { emptyLedger } from '../transactions/ledger.ts'
+
+export type Restored =
+  | { readonly kind: 'found'; readonly at: Position; readonly image: ProducerImage }
+  | { readonly kind: 'awaited'; readonly at: Position }
+  | { readonly kind: 'damaged' }
+  /** Nothing lies below the local start, or it was moved by a version that kept nothing where there was no producer. */
+  | { readonly kind: 'none' }
+
+const READ_BYTES = 4 * 1024 * 1024
+
+export class SavedProducers {
+  readonly #log: ReplicatedLog
+  readonly #logger: Logger
+  readonly #formatLevel: () => number
+  /** Of the last one that this process has made durable. */
+  #durable: Position | undefined
+
+  /** `formatLevel`: of what may be written to the log's directory. */
+  constructor(log: ReplicatedLog, logger: Logger, formatLevel: () => number) {
+    this.#formatLevel = formatLevel
+    this.#log = log
+    this.#logger = logger
+  }
+
+  /** The newest that the log holds the position of, and that checks. */
+  async newest(): Promise<Restored> {
+    const { held, ahead, read } = await this.#log.snapshots.survey()
+    for (const at of held.toReversed()) {
+      const snapshot = await read(at)
+      const image = snapshot === undefined ? undefined : decodeProducerImage(snapshot.bytes)
+      if (image !== undefined) return { kind: 'found', at, image }
+      this.#logger.warn('a corrupt producer snapshot was skipped', { offset: at.offset })
+    }
+    if (held.length > 0) return { kind: 'damaged' }
+    const [first] = ahead
+    return first === undefined || this.#log.localStart === 0 ? { kind: 'none' } : { kind: 'awaited', at: first }
+  }
+
+  /** Fills an empty state from the snapshot at `offset`. Its times come from another process, whose clock may have been ahead. */
+  restore(state: ProducerState, image: ProducerImage, offset: Offset, nowMs: number): void {
+    for (const entry of image.entries) {
+      state.restore({ ...entry, lastSeenMs: Math.min(entry.lastSeenMs, nowMs) })
+    }
+    const ledger = image.ledger ?? emptyLedger(offset)
+    const open = ledger.open.map((one) => ({ ...one, startedMs: Math.min(one.startedMs, nowMs) }))
+    state.ledger.restore({ ...ledger, open })
+    // Compaction stops at the last stable offset, so these have ended, and a replay may never meet their markers.
+    if (offset < this.#log.tombstonesRemovedBelow) state.ledger.endAll(offset)
+  }
+
+  /** Where the newest ends that is durable and never truncated, if that is at or above `offset`. */
+  async committed(offset: Offset): Promise<Offset | undefined> {
+    const found = await this.#log.snapshots.latest(this.#log.highWatermark)
+    if (found === undefined || found.at.offset < offset) return undefined
+    if (decodeProducerSnapshot(found.bytes) === undefined) return undefined
+    const isKnown = this.#durable !== undefined && comparePositions(this.#durable, found.at) === 0
+    // Anew: the process that wrote it may have ended before its name was durable.
+    return isKnown || (await this.#write(found.at, found.bytes)) ? found.at.offset : undefined
+  }
+
+  /** `state` covers the log up to `end`. False: there is no room for it. */
+  save(end: Offset, state: ProducerState): Promise<boolean> {
+    const { epochs, logEnd } = this.#log
+    // Of the epoch of the last record: an epoch that began right there may not be committed when the records are.
+    const at = end === 0 ? logEnd : { epoch: epochs.epochAt(asOffset(end - 1)), offset: end }
+    return this.#write(at, encodeProducerSnapshot(state, this.#formatLevel()))
+  }
+
+  /** A later one may be written in its place: that makes the names of all that are there durable. */
+  async #write(at: Position, bytes: Uint8Array): Promise<boolean> {
+    const isDurable = await this.#log.snapshots.save(at, bytes)
+    if (isDurable) this.#durable = at
+    return isDurable
+  }
+
+  /** The state at a committed offset: of the newest snapshot below, and what came after it. Undefined: it can't be read. */
+  async stateAt(end: Offset, nowMs: number): Promise<ProducerState | undefined> {
+    const known = await this.#log.snapshots.latest(end)
+    const image = known === undefined ? undefined : decodeProducerImage(known.bytes)
+    if (image === undefined && this.#log.localStart > 0) return undefined
+    const state = new ProducerState()
+    const { tombstonesRemovedBelow } = this.#log
+    let next = image === undefined ? asOffset(0) : known!.at.offset
+    if (image !== undefined) this.restore(state, image, next, nowMs)
+    try {
+      while (next < end) {
+        const read = await readOrSkip(this.#log, next, end)
+        if (read === undefined) return undefined
+        for (const bytes of read.chunks) eachBatch(bytes, (at) => state.observe(bytes, at, nowMs))
+        next = read.next
+      }
+    } catch (error) {
+      // Damaged, or closed.
+      if (error instanceof StoreError) return undefined
+      throw error
+    }
+    // A marker may have been removed under the replay.
+    if (tombstonesRemovedBelow !== this.#log.tombstonesRemovedBelow) return this.stateAt(end, nowMs)
+    state.ledger.markCommitted(end)
+    return state
+  }
+}
+
+/** Whole batches below `below`; undefined when the local start moved past `from` meanwhile. */
+export async function readOrSkip(log: ReplicatedLog, from: Offset, below: Offset): Promise<StoredBytes | undefined> {
+  try {
+    return await log.read({ from, below, maxBytes: READ_BYTES })
+  } catch (error) {
+    const { code } = error instanceof StoreError ? error : { code: undefined }
+    const isGone = code === 'offset-out-of-range' || code === 'not-local'
+    if (isGone && log.localStart > from) return undefined
+    throw error
+  }
+}

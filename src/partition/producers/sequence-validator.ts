@@ -1,0 +1,111 @@
+// Whether a batch of an idempotent producer is the next one, came before, or came too early: by what the log holds of the producer, and by
+// what it lacks but will get (`missing-batches.ts`).
+
+import type { Offset } from '../../base/brand.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { baseSequenceAt, isControlAt, producerEpochAt, producerIdAt } from '../../records/batch-header.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { MissingBatches } from './missing-batches.ts'
+import type { ProducerState, SequenceCheck } from './producer-state.ts'
+
+/** Of a partition's leaders. In a later one, a producer may have come to another node before. */
+const FIRST_EPOCH = 1
+
+export type ProducerCheck =
+  | SequenceCheck
+  /** It follows one that was refused and will come again. */
+  | { readonly kind: 'early'; readonly error: ErrorCode; readonly detail: string }
+
+export interface SequenceJudgeOptions {
+  readonly log: Pick<ReplicatedLog, 'role'>
+  readonly state: ProducerState
+  /** Whether the state covers the whole log. */
+  readonly isLoaded: () => boolean
+  readonly nowMs: () => number
+}
+
+export class SequenceJudge {
+  readonly #options: SequenceJudgeOptions
+  readonly #missing = new MissingBatches()
+
+  constructor(options: SequenceJudgeOptions) {
+    this.#options = options
+  }
+
+  /** Judges a batch with a producer id before it is appended; only while `isLoaded`. `startsAtZero`: as in `ProducerState.check`. */
+  check(batch: Uint8Array, startsAtZero = false): ProducerCheck {
+    const producerId = producerIdAt(batch, 0)
+    const verdict = this.#options.state.check(batch, 0, startsAtZero)
+    const isKnown = this.#options.state.knowsSequence(producerId, producerEpochAt(batch, 0))
+    const mayBeEarly = verdict.kind === 'out-of-order' || (verdict.kind === 'next' && !isKnown)
+    if (!mayBeEarly) return verdict
+    const nowMs = this.#options.nowMs()
+    const expected =
+      verdict.kind === 'out-of-order'
+        ? verdict.expected
+        : this.#options.state.beginsAt(producerId, producerEpochAt(batch, 0))
+    if (isKnown) this.#missing.forgetBefore(producerId, expected)
+    const missing = this.#missing.before(batch, 0, nowMs)
+    if (missing !== undefined) {
+      const { sequence, error } = missing
+      if (error !== undefined) return early(sequence, error)
+      return isKnown ? verdict : { kind: 'out-of-order', expected: sequence, detail: whatIsMissing(sequence) }
+    }
+    const othersLed = this.#options.log.role.epoch > FIRST_EPOCH
+    return othersLed && this.#missing.mayFollow(batch, 0, { expected, hasState: isKnown }, nowMs)
+      ? early(expected, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+      : verdict
+  }
+
+  /**
+   * The batch, perhaps of a producer with an id, was not taken, and may be when it comes again. `error`: what the producer is told,
+   * where that passes by itself.
+   */
+  refused(batch: Uint8Array, error: ErrorCode | undefined): void {
+    const producerId = producerIdAt(batch, 0)
+    if (producerId < 0) return
+    if (this.isWritten(batch)) return
+    const producerEpoch = producerEpochAt(batch, 0)
+    const sequence = baseSequenceAt(batch, 0)
+    this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs: this.#options.nowMs() })
+  }
+
+  /** True if the batch is known to be the retry of one in the log, and so will not be appended. */
+  isWritten(batch: Uint8Array): boolean {
+    if (producerIdAt(batch, 0) < 0 || !this.#options.isLoaded()) return false
+    const { kind } = this.#options.state.check(batch, 0)
+    return kind === 'duplicate' || kind === 'old-duplicate'
+  }
+
+  lost(from: Offset): void {
+    const sinceMs = this.#options.nowMs()
+    const error = ErrorCode.NOT_LEADER_OR_FOLLOWER
+    for (const { producerId, producerEpoch, batches } of this.#options.state.entries()) {
+      for (const { baseOffset, firstSequence: sequence } of batches) {
+        if (baseOffset >= from) {
+          this.#missing.add(producerId, { producerEpoch, sequence, error, sinceMs })
+        }
+      }
+    }
+  }
+
+  /** A batch came into the log, and the state has observed it. */
+  appended(batches: Uint8Array, at: number, nowMs: number): void {
+    if (this.#missing.size === 0) return
+    if (!isControlAt(batches, at)) return this.#missing.found(batches, at, nowMs)
+    // What is missing of an ended transaction never comes. A marker that began its epoch ended only earlier ones.
+    const producerId = producerIdAt(batches, at)
+    const epoch = producerEpochAt(batches, at)
+    const entry = this.#options.state.get(producerId)
+    const beganEpoch = entry?.batches.length === 0 && entry.marker?.isSequenceUnknown === false
+    this.#missing.forgetUpToEpoch(producerId, beganEpoch ? epoch - 1 : epoch)
+  }
+}
+
+function early(sequence: number, error: ErrorCode): ProducerCheck {
+  return { kind: 'early', error, detail: whatIsMissing(sequence) }
+}
+
+function whatIsMissing(sequence: number): string {
+  return `a batch arrived before sequence ${sequence}, which is not in the log yet`
+}

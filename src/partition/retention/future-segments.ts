@@ -1,0 +1,31 @@
+// Local retention for segments with a timestamp in the future. Their age counts from when they were written, as in Kafka (KAFKA-20609);
+// otherwise one producer with a wrong clock would keep every later segment on disk. `retention.ms` does not use this: it deletes records
+// for good, and goes by their timestamps alone.
+
+import type { Offset } from '../../base/brand.ts'
+import type { Clock } from '../../env/env.ts'
+import type { SegmentInfo } from '../../storage/store.ts'
+
+export class FutureSegments {
+  readonly #clock: Clock
+  /** By the end of the segment: the wall-clock time by which it had been written. */
+  #writtenMs: ReadonlyMap<Offset, number> = new Map()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** The segments, none with a timestamp later than the time when this node first saw it end where it does. */
+  clamped(segments: readonly SegmentInfo[]): readonly SegmentInfo[] {
+    const nowMs = this.#clock.nowMs()
+    const writtenMs = new Map<Offset, number>()
+    const result = segments.map((segment) => {
+      const atMs = this.#writtenMs.get(segment.endOffset) ?? Math.min(segment.writtenMs ?? nowMs, nowMs)
+      if (segment.maxTimestampMs <= atMs) return segment
+      writtenMs.set(segment.endOffset, atMs)
+      return { ...segment, maxTimestampMs: atMs }
+    })
+    this.#writtenMs = writtenMs
+    return result
+  }
+}

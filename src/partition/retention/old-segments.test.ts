@@ -1,0 +1,259 @@
+// What goes from a disk because the bucket has it, and what goes for good, counted over both.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
+import type { TopicConfigs } from '../../base/config/topic-configs.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import { ObjectStoreError } from '../../objects/object-store.ts'
+import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { SegmentInfo } from '../../storage/store.ts'
+import { produced } from '../testing/asking.ts'
+import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
+
+const SECOND = 1000
+
+/** Has copies of the segments that it is given. */
+class Bucket implements OlderRecords {
+  state: TierState | undefined
+  segments: readonly SegmentInfo[] = []
+  asked = 0
+  isDown = false
+  /** Called while it is asked. */
+  meanwhile = (): void => {}
+  abortedIn = () => Promise.resolve([])
+  verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
+
+  keep(segments: readonly SegmentInfo[], end = 1): void {
+    this.segments = segments
+    this.state = {
+      epoch: asLeaderEpoch(1),
+      manifest: `manifest-${segments[0]?.baseOffset}-${segments.length}`,
+      start: segments[0]?.baseOffset ?? asOffset(0),
+      end: { epoch: asLeaderEpoch(end), offset: segments.at(-1)?.endOffset ?? asOffset(0) },
+      segments: segments.length,
+      bytes: segments.reduce((bytes, segment) => bytes + segment.bytes, 0),
+    }
+  }
+
+  async oldest(wanted: (segment: SegmentInfo) => boolean): Promise<readonly SegmentInfo[]> {
+    this.asked++
+    await Promise.resolve()
+    if (this.isDown) throw new ObjectStoreError('unavailable', 'the store is down')
+    // Another manifest was in force before it was read to its end.
+    for (const segment of this.segments.slice(0, 2)) wanted(segment)
+    const last = this.segments.findIndex((segment) => !wanted(segment))
+    this.meanwhile()
+    return last < 0 ? this.segments : this.segments.slice(0, last)
+  }
+
+  read = () => Promise.reject(new Error('nobody reads here'))
+  seekTimestamp = () => Promise.reject(new Error('nobody reads here'))
+  maxTimestampMs = () => Promise.reject(new Error('nobody reads here'))
+}
+
+/** Five segments of one record each, a second apart, and an empty one; the bucket has the first `copied`. */
+async function tiered(copied: number, config: Partial<TopicConfigs>) {
+  const bucket = new Bucket()
+  const { log, clock, partition } = fixture({
+    older: bucket,
+    config: { 'remote.storage.enable': true, 'retention.ms': -1, ...config },
+  })
+  for (let i = 0; i < 5; i++) {
+    await produced(partition, batchOf([`${i}`], { timestampsMs: [NOW_MS + i * SECOND] })).completed
+    log.roll()
+  }
+  bucket.keep(log.segments().slice(0, copied))
+  const size = log.segments()[0]?.bytes ?? 0
+  const starts = (): readonly [number, number] => [log.logStart, log.localStart]
+  return { log, clock, partition, bucket, size, starts }
+}
+
+test('a disk lets go of what the bucket has, once it is past local.retention.ms', async () => {
+  const { clock, partition, starts } = await tiered(3, { 'local.retention.ms': 2 * SECOND })
+  clock.ms += 3 * SECOND
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 1])
+  clock.ms += 1000 * SECOND
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 3])
+  assert.equal(await partition.applyRetention(), false)
+})
+
+test('a disk lets go by local.retention.bytes, or by what holds for the whole log, followers too', async () => {
+  const first = await tiered(4, {})
+  first.partition.config = { ...first.partition.config, 'local.retention.bytes': 3 * first.size }
+  first.log.loseLeadership()
+  assert.equal(await first.partition.applyRetention(), true)
+  assert.deepEqual(first.starts(), [0, 2])
+
+  const { log, clock, partition, starts } = await tiered(4, { 'retention.ms': 3 * SECOND })
+  log.loseLeadership()
+  clock.ms += 5 * SECOND
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 2])
+})
+
+test('nothing goes from a disk that the bucket may not have', async () => {
+  const { log, clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
+  const keep = async (why: string) => {
+    assert.equal(await partition.applyRetention(), false, why)
+    assert.deepEqual(starts(), [0, 0], why)
+  }
+  clock.ms += 1000 * SECOND
+  const { config } = partition
+  partition.config = { ...config, 'remote.log.copy.disable': true }
+  await keep('copying is disabled')
+  partition.config = { ...config, 'remote.storage.enable': false }
+  await keep('tiering is disabled')
+  partition.config = config
+  const all = bucket.segments
+  bucket.keep(all, 2)
+  await keep('after a loss, other records stand there')
+  bucket.keep(all.slice(1))
+  await keep('the bucket begins later')
+  bucket.state = undefined
+  await keep('there is nothing in the bucket')
+  log.releases = false
+  bucket.keep(all)
+  await keep('the log does not do it')
+  log.releases = true
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 3])
+})
+
+test('for room on a full disk half of what the bucket has goes, and then half of the rest', async () => {
+  const { log, partition, bucket, starts } = await tiered(4, { 'local.retention.ms': -1 })
+  const all = bucket.segments
+  bucket.keep(all, 2)
+  await partition.makeRoom()
+  assert.deepEqual(starts(), [0, 0])
+  bucket.keep(all)
+  log.loseLeadership()
+  for (const start of [2, 3, 4, 4]) {
+    await partition.makeRoom()
+    assert.deepEqual(starts(), [0, start])
+  }
+})
+
+test('retention counts what is in the bucket and on the disk once', async () => {
+  const { partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [0, 4])
+  const keeping = async (bytes: number) => {
+    partition.config = { ...partition.config, 'retention.bytes': bytes }
+    return partition.applyRetention()
+  }
+  assert.equal(await keeping(4 * size + 1), false)
+  assert.equal(await keeping(4 * size), true)
+  assert.deepEqual(starts(), [1, 4])
+  // The manifest has yet to follow: what is gone does not count for what stays.
+  assert.equal(await keeping(4 * size), false)
+  assert.equal(await keeping(3 * size), true)
+  assert.deepEqual(starts(), [2, 4])
+  bucket.keep(bucket.segments.slice(2))
+  assert.equal(await keeping(3 * size), false)
+  assert.deepEqual(starts(), [2, 4])
+})
+
+test('what had to be read from the bucket twice counts once', async () => {
+  const { partition, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  partition.config = { ...partition.config, 'retention.bytes': 2 * size }
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [3, 4])
+})
+
+test('a segment that is in the bucket in part counts there alone', async () => {
+  const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await produced(partition, batchOf(['5'])).completed
+  await produced(partition, batchOf(['6'])).completed
+  assert.deepEqual(log.segments().at(-1)?.bytes, 2 * size)
+  // As another leader had it, whose segments began elsewhere.
+  const last = { baseOffset: asOffset(4), endOffset: asOffset(6), maxTimestampMs: NOW_MS }
+  bucket.keep([...bucket.segments, { ...last, bytes: 2 * size }])
+  partition.config = { ...partition.config, 'retention.bytes': 5 * size }
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [1, 5])
+})
+
+test('by time, what is in the bucket goes first, and asks the bucket only when it may be due', async () => {
+  const { clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
+  clock.ms += 5 * SECOND
+  partition.config = { ...partition.config, 'retention.ms': 6 * SECOND }
+  await partition.applyRetention()
+  assert.deepEqual([starts(), bucket.asked], [[0, 3], 1])
+  clock.ms += SECOND
+  await partition.applyRetention()
+  assert.deepEqual([starts(), bucket.asked], [[0, 3], 1])
+  clock.ms += SECOND
+  await partition.applyRetention()
+  assert.deepEqual([starts(), bucket.asked], [[1, 3], 2])
+  clock.ms += 1000 * SECOND
+  await partition.applyRetention()
+  assert.deepEqual(starts(), [5, 5])
+})
+
+test('while nothing can be copied, what retention still wants stays on the disk, and no more', async () => {
+  const { clock, partition, bucket, starts } = await tiered(0, {
+    'retention.ms': 10 * SECOND,
+    'local.retention.ms': SECOND,
+    'local.retention.bytes': 0,
+  })
+  bucket.state = undefined
+  bucket.isDown = true
+  clock.ms += 10 * SECOND
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 0])
+  clock.ms += 2 * SECOND
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [2, 2])
+})
+
+test('where what is on the disk is too much already, the bucket need not answer', async () => {
+  const { partition, bucket, size, starts } = await tiered(2, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  bucket.isDown = true
+  partition.config = { ...partition.config, 'retention.bytes': 4 * size }
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 2])
+  partition.config = { ...partition.config, 'retention.bytes': 2 * size }
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [3, 3])
+})
+
+test('nothing is deleted by what is not known for sure', async () => {
+  const { log, partition, bucket, size, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  partition.config = { ...partition.config, 'retention.bytes': 2 * size }
+  const { state, segments } = bucket
+  bucket.state = undefined
+  assert.equal(await partition.applyRetention(), false)
+  bucket.keep(segments.slice(0, 3))
+  assert.equal(await partition.applyRetention(), false)
+  bucket.state = state
+  bucket.meanwhile = () => bucket.keep(segments)
+  bucket.keep(segments.slice(0, 4))
+  bucket.state = { ...bucket.state!, manifest: 'another' }
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 4])
+  bucket.meanwhile = () => log.loseLeadership()
+  assert.equal(await partition.applyRetention(), false)
+  assert.deepEqual(starts(), [0, 4])
+})
+
+test('DeleteRecords reaches below what is on the disk, and above', async () => {
+  const { partition, starts } = await tiered(4, { 'local.retention.bytes': 0 })
+  await partition.applyRetention()
+  const deleted = async (to: number): Promise<Offset | number> => (await partition.deleteRecords(to)).logStart
+  assert.deepEqual([await deleted(2), starts()], [2, [2, 4]])
+  assert.deepEqual([await deleted(5), starts()], [5, [5, 5]])
+})
+
+test('during a restore, uploaded segments leave the disk and nothing expires', async () => {
+  const { clock, partition, starts } = await tiered(3, { 'retention.ms': SECOND })
+  partition.config = { ...partition.config, 'chronik.restoring': true }
+  clock.ms += 1000 * SECOND
+  assert.equal(await partition.applyRetention(), true)
+  assert.deepEqual(starts(), [0, 3])
+})

@@ -1,0 +1,181 @@
+// A coordinator that keeps words: what it answers while it loads, serves and loses its place, what it reads over, and what falls due.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asNodeId, asOffset } from '../base/brand.ts'
+import type { Logger } from '../env/env.ts'
+import { errorName } from '../protocol/error-codes.ts'
+import { ProtocolError } from '../protocol/errors.ts'
+import { buildBatch } from '../records/build.ts'
+import { CoordinatorShard, type CoordinatorState } from './coordinator-partition.ts'
+import { ReplicatedLogDouble } from './testing/double.ts'
+import { VirtualTime } from './testing/virtual-time.ts'
+
+const textOf = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
+
+function shardOver(log: ReplicatedLogDouble) {
+  const time = new VirtualTime()
+  const words: string[] = []
+  const events: string[] = []
+  const note = (message: string): number => events.push(message)
+  const logger: Logger = { debug: note, info: note, warn: note, error: note, child: () => logger }
+  const state: CoordinatorState<string> = {
+    encode: (word) => ({ key: null, value: Buffer.from(word) }),
+    decode: ({ value }) => {
+      const word = textOf(value)
+      if (word === 'nonsense') throw new ProtocolError('makes no sense')
+      return word === 'later kind' ? undefined : word
+    },
+    apply: (word) => words.push(word),
+    clear: () => words.splice(0),
+    serve: () => events.push(`serves ${words.join(' ')}`),
+    resign: () => events.push('resigns'),
+  }
+  const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
+  const shard = new CoordinatorShard({ env, log, state, commitTimeoutMs: () => 5_000 })
+  shard.start()
+  return { shard, time, words, events }
+}
+
+test('it loads before it serves, and no longer serves once another node may', async () => {
+  const log = new ReplicatedLogDouble({ follower: true })
+  const { shard, time, events } = shardOver(log)
+  const answer = (): string => errorName(shard.unavailable)
+  assert.equal(answer(), 'NOT_COORDINATOR')
+  log.lead({ established: false })
+  assert.equal(answer(), 'COORDINATOR_LOAD_IN_PROGRESS')
+  log.commit()
+  await time.settle()
+  assert.deepEqual([answer(), errorName(await shard.confirm())], ['NONE', 'NONE'])
+  log.barrier = { kind: 'unknown', reason: 'quorum-lost' }
+  assert.deepEqual([answer(), errorName(await shard.confirm())], ['NONE', 'COORDINATOR_NOT_AVAILABLE'])
+  log.loseLeadership()
+  assert.deepEqual([answer(), errorName(await shard.confirm())], Array(2).fill('NOT_COORDINATOR'))
+  assert.deepEqual(events, ['serves ', 'resigns'])
+})
+
+test('records that make no sense and kinds that are not known are passed over', async () => {
+  const log = new ReplicatedLogDouble()
+  const written = ['a', 'nonsense', 'later kind', 'b']
+  log.append(buildBatch(written.map((word) => ({ key: null, value: Buffer.from(word), timestampMs: 0 }))))
+  log.loseLeadership()
+  log.lead()
+  const { time, words, events } = shardOver(log)
+  await time.settle()
+  assert.deepEqual(words, ['a', 'b'])
+  assert.equal(events.length, 2)
+  assert.match(events[0]!, /skipped an unknown record/)
+  assert.equal(events[1], 'serves a b')
+})
+
+test('a client hears in time that the outcome is unknown, and the write counts all the same', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, words } = shardOver(log)
+  assert.equal(errorName(await shard.append(['a']).settled), 'NONE')
+  assert.deepEqual(words, ['a'])
+  log.autoCommit = false
+  const { accepted, settled, ended } = shard.append(['b'])
+  const after = ended.then(() => words.push('ended'))
+  assert.ok(accepted)
+  await time.advance(5_000)
+  assert.equal(errorName(await settled), 'COORDINATOR_NOT_AVAILABLE')
+  assert.deepEqual(words, ['a'])
+  log.commit()
+  await after
+  assert.deepEqual(words, ['a', 'b', 'ended'])
+})
+
+test('what is refused is not written', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time } = shardOver(log)
+  const large = shard.append(['x'.repeat(16 * 1024 * 1024)])
+  assert.deepEqual([large.accepted, errorName(await large.settled)], [false, 'UNKNOWN_SERVER_ERROR'])
+  log.refuseWith = 'storage-full'
+  const full = shard.append(['x'])
+  assert.deepEqual([full.accepted, errorName(await full.settled)], [false, 'NOT_COORDINATOR'])
+  assert.equal(log.logEnd.offset, 0)
+  await time.settle()
+})
+
+test('what nobody waits for is written in pieces, as far as it is taken', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, words, events } = shardOver(log)
+  const many = Array.from({ length: 2_500 }, (_, i) => String(i))
+  assert.equal(shard.appendInPieces(many), true)
+  await time.settle()
+  assert.deepEqual(words, many)
+  log.refuseWith = 'storage-full'
+  assert.equal(shard.appendInPieces(many), false)
+  await time.settle()
+  assert.match(events.at(-1)!, /could not be written/)
+  assert.equal(words.length, 2_500)
+})
+
+test('what falls due does so only while it serves', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, events } = shardOver(log)
+  events.splice(0)
+  const begin = (name: string): void => {
+    shard.after(1_500, () => events.push(`${name} once`))
+    shard.every(
+      () => 1_000,
+      () => events.push(`${name} again`),
+    )
+  }
+  begin('first')
+  await time.advance(2_000)
+  assert.deepEqual(events.splice(0), ['first again', 'first once', 'first again'])
+  begin('second')
+  log.loseLeadership()
+  begin('never')
+  log.lead()
+  await time.advance(5_000)
+  assert.deepEqual(events, ['resigns', 'serves '])
+})
+
+test('what runs again and again ends with the leadership in which it began, even if it ends that itself', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, events } = shardOver(log)
+  shard.every(
+    () => 1_000,
+    () => {
+      events.push('due')
+      log.loseLeadership()
+      log.lead()
+    },
+  )
+  await time.advance(5_000)
+  assert.equal(events.filter((event) => event === 'due').length, 1)
+})
+
+test('R10: a log that begins anew leaves nothing of what was applied', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, words } = shardOver(log)
+  await shard.append(['a']).settled
+  log.loseLeadership({ leader: asNodeId(2) })
+  log.beginAnew(asOffset(1))
+  await time.settle()
+  assert.deepEqual(words, [])
+})
+
+test('a decision can wait for the pending writes of its key, or of the shard', async () => {
+  const log = new ReplicatedLogDouble()
+  const { shard, time, words } = shardOver(log)
+  log.autoCommit = false
+  const offsets = [shard.append(['a', 'b'], { key: 'k' }), shard.append(['c'])]
+  assert.deepEqual(
+    offsets.map(({ baseOffset }) => baseOffset),
+    [0, 2],
+  )
+  assert.equal(shard.pendingWrite('other'), undefined)
+  assert.equal(errorName(await shard.flushed('other')), 'NONE')
+  const late = shard.flushed('k')
+  await time.advance(5_000)
+  assert.equal(errorName(await late), 'COORDINATOR_NOT_AVAILABLE')
+  const pending = shard.pendingWrite('k')
+  assert.ok(pending !== undefined, 'a write is pending beyond its timeout')
+  const waits = [pending, shard.flushed()]
+  log.commit()
+  assert.deepEqual(await Promise.all(waits), [undefined, 0])
+  assert.deepEqual([words, shard.pendingWrite('k')], [['a', 'b', 'c'], undefined])
+})

@@ -1,0 +1,76 @@
+// From a key to its shard, or to why there is none.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { Logger } from '../env/env.ts'
+import { ErrorCode, errorName } from '../protocol/error-codes.ts'
+import { type RoutedShard, ShardRouter } from './partition-router.ts'
+import { ReplicatedLogDouble } from './testing/double.ts'
+
+class Shard implements RoutedShard {
+  unavailable: ErrorCode = ErrorCode.NONE
+  closed = false
+  close(): void {
+    this.closed = true
+  }
+}
+
+/** Keys are the numbers of their partitions. */
+function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
+  const topic = { partitions: options.partitions }
+  const warnings: string[] = []
+  const warn = (message: string): number => warnings.push(message)
+  const log: Logger = { debug: warn, info: warn, warn, error: warn, child: () => log }
+  const router = new ShardRouter({
+    log,
+    open: () => new Shard(),
+    topic: {
+      description: 'the topic of words',
+      partitionCount: () => topic.partitions,
+      create: () => {
+        const error = options.created ?? ErrorCode.NONE
+        if (error === ErrorCode.NONE) topic.partitions = 3
+        return Promise.resolve(error)
+      },
+      partitionOf: (key, count) => Number(key) % count,
+    },
+  })
+  const answer = (key: string): string => errorName(router.route(key).errorCode)
+  return { router, warnings, answer }
+}
+
+test('a key leads to the shard of its partition while that serves here', () => {
+  const { router, answer } = routerOf({ partitions: 3 })
+  const log = new ReplicatedLogDouble()
+  router.add(1, log)
+  const { shard } = router.route('4')
+  assert.ok(shard)
+  router.add(1, log)
+  assert.equal(router.route('1').shard, shard)
+  assert.equal(answer('2'), 'NOT_COORDINATOR')
+  shard.unavailable = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS
+  assert.deepEqual([answer('1'), router.route('1').shard], ['COORDINATOR_LOAD_IN_PROGRESS', undefined])
+  assert.deepEqual([...router.all()], [shard])
+  router.remove(1)
+  assert.deepEqual([shard.closed, answer('1')], [true, 'NOT_COORDINATOR'])
+})
+
+test('a closed router has closed its shards and takes no others', () => {
+  const { router, answer } = routerOf({ partitions: 1 })
+  const log = new ReplicatedLogDouble()
+  router.add(0, log)
+  const { shard } = router.route('0')
+  router.close()
+  router.add(0, log)
+  assert.deepEqual([shard?.closed, answer('0'), [...router.all()]], [true, 'COORDINATOR_NOT_AVAILABLE', []])
+})
+
+test('whoever looks for a coordinator has its topic created', async () => {
+  const { router, answer } = routerOf()
+  assert.equal(answer('5'), 'COORDINATOR_NOT_AVAILABLE')
+  assert.deepEqual(await router.find('5'), { errorCode: ErrorCode.NONE, errorMessage: null, partition: 2 })
+  const refused = routerOf({ created: ErrorCode.INVALID_REPLICATION_FACTOR })
+  const { errorCode, partition } = await refused.router.find('5')
+  assert.deepEqual([errorName(errorCode), partition], ['COORDINATOR_NOT_AVAILABLE', -1])
+  assert.deepEqual(refused.warnings, ['the topic of words was not created'])
+})

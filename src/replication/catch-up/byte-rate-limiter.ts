@@ -1,0 +1,36 @@
+// A token bucket that may go into debt, since a record batch can't be split. The rate is read at each use, so a changed config
+// applies at once.
+
+import type { Clock } from '../../env/env.ts'
+
+/** An idle bucket saves up the bytes of this interval. */
+const BURST_MS = 100
+const GRANT_BYTES_MIN = 1024
+
+export class ByteRateLimiter {
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  readonly #bytesPerSecond: () => number
+  #tokens = 0
+  #refilledMs: number
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>, bytesPerSecond: () => number) {
+    this.#clock = clock
+    this.#bytesPerSecond = bytesPerSecond
+    this.#refilledMs = clock.monotonicMs()
+  }
+
+  /** How many bytes may be sent now: one burst, or 0 while the bucket is in debt. */
+  available(): number {
+    const nowMs = this.#clock.monotonicMs()
+    const perMs = this.#bytesPerSecond() / 1000
+    const burst = perMs * BURST_MS
+    this.#tokens = Math.min(burst, this.#tokens + perMs * (nowMs - this.#refilledMs))
+    this.#refilledMs = nowMs
+    return this.#tokens < 0 ? 0 : Math.max(GRANT_BYTES_MIN, Math.floor(burst))
+  }
+
+  /** A negative number is a refund. */
+  charge(bytes: number): void {
+    this.#tokens -= bytes
+  }
+}

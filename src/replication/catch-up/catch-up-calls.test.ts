@@ -1,0 +1,79 @@
+// The bytes of the RPCs that moving replicas use. Released nodes send and expect exactly these, so they never change.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
+import type { CallHandler, Rpc } from '../../peers/rpc.ts'
+import { ManualTimers } from '../../peers/testing/manual-timers.ts'
+import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
+import { CatchUps } from './catch-ups.ts'
+import { RemoteStarts } from './remote-starts.ts'
+
+const [one, four] = [asNodeId(1), asNodeId(4)]
+const log = asLogId('t-0')
+const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
+
+/** The node under test is both caller and callee. `sent`: method, request and response of each call. */
+function loopback() {
+  const handlers = new Map<number, CallHandler>()
+  const sent: [number, string, string][] = []
+  const calls: Pick<Rpc, 'call' | 'handle'> = {
+    handle: (method, handler) => void handlers.set(method, handler),
+    call: async (_, method, body) => {
+      const response = await handlers.get(method)!(one, body)
+      sent.push([method, hex(body), hex(response)])
+      return response
+    },
+  }
+  return { calls, sent }
+}
+
+test('CATCH_UPS', async () => {
+  const { calls, sent } = loopback()
+  const learner = { log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }
+  const catchUps = new CatchUps({ calls, peers: () => [four], local: () => [learner] })
+  assert.deepEqual(await catchUps.describe(), [learner, learner])
+  const json = '[{"log":"t-0","leader":1,"nodeId":4,"bytesDone":5,"bytesTotal":9,"bytesPerSecond":2}]'
+  assert.deepEqual(sent, [[20, '', hex(Buffer.from(json))]])
+})
+
+test('CATCH_UP_CREDIT', async () => {
+  const { calls, sent } = loopback()
+  const time = new ManualTimers()
+  const throttle = new CatchUpThrottle({
+    env: { clock: time, timers: time },
+    calls,
+    grantsCredit: () => true,
+    failed: (what) => assert.fail(what),
+  })
+  const acquire = () => throttle.acquire(four, { ...UNTHROTTLED, follower: true }, retry)
+  const retry = (): void => {}
+  await time.pass(1_000)
+  assert.equal(acquire(), undefined)
+  await time.pass(1)
+  const permit = acquire()!
+  permit.sent((8 << 20) + 258)
+  permit.release()
+  assert.equal(acquire(), undefined)
+  await time.pass(1)
+  throttle.close()
+  assert.deepEqual(sent, [
+    [21, '00000000', '00800000'],
+    [21, '00000102', '00800000'],
+  ])
+})
+
+test('VERIFY_REMOTE', async () => {
+  const { calls, sent } = loopback()
+  const range = { from: asOffset(7), to: asOffset(2 ** 40) }
+  const starts = new RemoteStarts({
+    calls,
+    verify: (id, { to }) => (id === log ? Promise.resolve(asOffset(to - 1)) : undefined),
+  })
+  assert.equal(await starts.ask(four, log, range), 2 ** 40 - 1)
+  assert.equal(await starts.ask(four, asLogId('t-1'), range), undefined)
+  assert.deepEqual(sent, [
+    [22, '0003742d3000000000000000070000010000000000', '000000ffffffffff'],
+    [22, '0003742d3100000000000000070000010000000000', 'ffffffffffffffff'],
+  ])
+})

@@ -1,0 +1,286 @@
+// Limits what a node sends to replicas that are catching up. These limits apply to each append:
+//
+// - a window of unacknowledged bytes per receiving node, which shrinks while producers write, because their records share the
+//   connection and the receiver's disk;
+// - `chronik.reassignment.max.bytes.per.second` and `leader.replication.throttled.rate` of this node;
+// - `follower.replication.throttled.rate` of the receiving node. Several leaders push to it, so it hands out credit by RPC.
+//
+// Groups that have to wait are served in FIFO order, one append each, so a small partition is not starved by a large one.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
+import type { Clock, Timer, Timers } from '../../env/env.ts'
+import { Reader } from '../../protocol/reader.ts'
+import { Writer } from '../../protocol/writer.ts'
+import { ByteRateLimiter } from './byte-rate-limiter.ts'
+
+const IDLE = { windowBytes: 16 << 20, appendBytes: 1 << 20 }
+const BUSY = { windowBytes: 1 << 20, appendBytes: 256 << 10 }
+/** The node counts as busy for this long after it saw that a producer had written. */
+const BUSY_MS = 200
+const POLL_MS = 10
+const CREDIT_BYTES_MAX = 8 << 20
+/** Unused credit lapses, or it would outlast a lowered rate. */
+const CREDIT_LIFETIME_MS = 200
+const CREDIT_TIMEOUT_MS = 1_000
+
+/** Which rates apply to a replica. Kafka's two follow `leader.` and `follower.replication.throttled.replicas`. */
+export interface ThrottledSides {
+  readonly leader: boolean
+  readonly follower: boolean
+  /** The replica is a learner. */
+  readonly reassignment?: boolean
+}
+
+export const UNTHROTTLED: ThrottledSides = { leader: false, follower: false }
+
+export interface ThrottleConfig {
+  /** In bytes per second. */
+  rate(side: keyof ThrottledSides): number
+  sidesOf(log: LogId, follower: NodeId): ThrottledSides
+}
+
+/** The right to send one append. */
+export interface Permit {
+  readonly maxBytes: number
+  /** A single batch may exceed `maxBytes`. */
+  sent(bytes: number): void
+  /** The append was acknowledged, is lost, or was never sent. Idempotent. */
+  release(): void
+}
+
+export interface CatchUpThrottleOptions {
+  readonly env: { readonly clock: Clock; readonly timers: Timers }
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  /** Whether the node's build answers requests for credit. */
+  readonly grantsCredit: (node: NodeId) => boolean
+  readonly failed: (what: string, error: unknown) => void
+}
+
+type Waiter = () => void
+
+interface Turn {
+  readonly waiter: Waiter
+  outcome: 'unused' | 'granted' | 'refused'
+}
+
+interface Receiver {
+  readonly nodeId: NodeId
+  inFlightBytes: number
+  /** Negative: an overdraft, which the next request reports. */
+  creditBytes: number
+  creditUntilMs: number
+  isAskingForCredit: boolean
+  readonly waiters: Set<Waiter>
+}
+
+export class CatchUpThrottle {
+  config: ThrottleConfig = { rate: () => Number.MAX_SAFE_INTEGER, sidesOf: () => UNTHROTTLED }
+  /** Set by every append of a producer, and cleared here. */
+  hasProduced = false
+  readonly #options: CatchUpThrottleOptions
+  readonly #outgoing: ByteRateLimiter
+  readonly #toLearners: ByteRateLimiter
+  readonly #incoming: ByteRateLimiter
+  readonly #receivers = new Map<NodeId, Receiver>()
+  /** The waiter that is being served, which may pass the queue once. */
+  #turn: Turn | undefined
+  #busyUntilMs = -Infinity
+  #sentBytes = 0
+  #polling: Timer | undefined
+  #serving: Timer | undefined
+  #closed = false
+
+  constructor(options: CatchUpThrottleOptions) {
+    this.#options = options
+    this.#outgoing = new ByteRateLimiter(options.env.clock, () => this.config.rate('leader'))
+    this.#toLearners = new ByteRateLimiter(options.env.clock, () => this.config.rate('reassignment'))
+    this.#incoming = new ByteRateLimiter(options.env.clock, () => this.config.rate('follower'))
+    options.calls.handle(CallMethod.CATCH_UP_CREDIT, async (_, body) => {
+      this.#incoming.charge(decodeByteCount(body))
+      const credit = Math.min(this.#incoming.available(), CREDIT_BYTES_MAX)
+      this.#incoming.charge(credit)
+      return encodeByteCount(credit)
+    })
+  }
+
+  /** Since the process started. */
+  get sentBytes(): number {
+    return this.#sentBytes
+  }
+
+  /** Undefined: not now; `retry` is called when it is this caller's turn. A caller passes the same function for the same node. */
+  acquire(to: NodeId, sides: ThrottledSides, retry: Waiter): Permit | undefined {
+    const receiver = this.#receiver(to)
+    const turn = this.#turn?.waiter === retry ? this.#turn : undefined
+    const isFirst = turn === undefined ? receiver.waiters.size === 0 : turn.outcome === 'unused'
+    const follower = sides.follower && this.#options.grantsCredit(to)
+    const permit = isFirst ? this.#permit(receiver, { ...sides, follower }) : undefined
+    if (turn?.outcome === 'unused') turn.outcome = permit === undefined ? 'refused' : 'granted'
+    if (permit === undefined) {
+      receiver.waiters.add(retry)
+      this.#poll()
+    } else {
+      receiver.waiters.delete(retry)
+    }
+    return permit
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#polling?.cancel()
+    this.#serving?.cancel()
+  }
+
+  #permit(receiver: Receiver, sides: ThrottledSides): Permit | undefined {
+    const { windowBytes, appendBytes } = this.#limits()
+    if (receiver.inFlightBytes >= windowBytes) return undefined
+    let maxBytes = appendBytes
+    if (sides.follower) {
+      const hasLapsed = this.#options.env.clock.monotonicMs() > receiver.creditUntilMs
+      if (hasLapsed) receiver.creditBytes = Math.min(0, receiver.creditBytes)
+      if (receiver.creditBytes <= 0) {
+        this.#askForCredit(receiver)
+        return undefined
+      }
+      maxBytes = Math.min(maxBytes, receiver.creditBytes)
+    }
+    const limiters = this.#limitersOf(sides)
+    for (const limiter of limiters) maxBytes = Math.min(maxBytes, limiter.available())
+    if (maxBytes === 0) return undefined
+    for (const limiter of limiters) limiter.charge(maxBytes)
+    if (sides.follower) receiver.creditBytes -= maxBytes
+    receiver.inFlightBytes += maxBytes
+    return this.#track(receiver, sides, maxBytes)
+  }
+
+  #track(receiver: Receiver, sides: ThrottledSides, maxBytes: number): Permit {
+    let held = maxBytes
+    let state: 'granted' | 'sent' | 'released' = 'granted'
+    const settle = (bytes: number): void => {
+      for (const limiter of this.#limitersOf(sides)) limiter.charge(bytes - held)
+      if (sides.follower) receiver.creditBytes -= bytes - held
+      receiver.inFlightBytes += bytes - held
+      this.#sentBytes += bytes
+      held = bytes
+    }
+    return {
+      maxBytes,
+      sent: (bytes) => {
+        settle(bytes)
+        state = 'sent'
+        if (bytes < maxBytes && receiver.waiters.size > 0) this.#serveSoon()
+      },
+      release: () => {
+        if (state === 'released') return
+        if (state === 'granted') settle(0)
+        state = 'released'
+        receiver.inFlightBytes -= held
+        if (held > 0 && receiver.waiters.size > 0) this.#serveSoon()
+      },
+    }
+  }
+
+  #limitersOf({ leader, reassignment = false }: ThrottledSides): readonly ByteRateLimiter[] {
+    return [...(leader ? [this.#outgoing] : []), ...(reassignment ? [this.#toLearners] : [])]
+  }
+
+  #limits(): typeof IDLE {
+    const nowMs = this.#options.env.clock.monotonicMs()
+    if (this.hasProduced) this.#busyUntilMs = nowMs + BUSY_MS
+    this.hasProduced = false
+    return nowMs < this.#busyUntilMs ? BUSY : IDLE
+  }
+
+  #askForCredit(receiver: Receiver): void {
+    if (receiver.isAskingForCredit) return
+    const { env, calls, failed } = this.#options
+    const overdraft = -receiver.creditBytes
+    receiver.isAskingForCredit = true
+    receiver.creditBytes = 0
+    const body = encodeByteCount(overdraft)
+    calls
+      .call(receiver.nodeId, CallMethod.CATCH_UP_CREDIT, body, CREDIT_TIMEOUT_MS)
+      .then((response) => {
+        receiver.creditBytes += decodeByteCount(response)
+        receiver.creditUntilMs = env.clock.monotonicMs() + CREDIT_LIFETIME_MS
+        if (receiver.creditBytes > 0) this.#serveSoon()
+      })
+      .catch((error: unknown) => {
+        // The next poll asks again.
+        if (!(error instanceof CallError)) failed('a request for catch-up credit', error)
+      })
+      .finally(() => (receiver.isAskingForCredit = false))
+  }
+
+  #serveSoon(): void {
+    if (this.#closed) return
+    this.#serving ??= this.#options.env.timers.soon(() => {
+      this.#serving = undefined
+      this.#serve()
+    })
+  }
+
+  /** Rates refill with time, which no event announces. */
+  #poll(): void {
+    if (this.#closed) return
+    this.#polling ??= this.#options.env.timers.after(POLL_MS, () => {
+      this.#polling = undefined
+      this.#serve()
+    })
+  }
+
+  #serve(): void {
+    // A receiver that was served moves to the end, since all of them share the leader's rate.
+    for (const receiver of [...this.#receivers.values()]) {
+      if (!this.#serveQueue(receiver)) continue
+      this.#receivers.delete(receiver.nodeId)
+      this.#receivers.set(receiver.nodeId, receiver)
+      this.#serveSoon()
+    }
+  }
+
+  /** True if a waiter got a permit. One that is refused keeps its place; one that asks for nothing leaves the queue. */
+  #serveQueue(receiver: Receiver): boolean {
+    const { waiters } = receiver
+    let hasGranted = false
+    for (const waiter of [...waiters]) {
+      if (receiver.inFlightBytes >= this.#limits().windowBytes) break
+      const turn = { waiter, outcome: 'unused' } as Turn
+      this.#turn = turn
+      waiter()
+      this.#turn = undefined
+      if (turn.outcome === 'granted') hasGranted = true
+      else if (turn.outcome === 'unused') waiters.delete(waiter)
+    }
+    if (waiters.size > 0) this.#poll()
+    return hasGranted
+  }
+
+  #receiver(nodeId: NodeId): Receiver {
+    return this.#receivers.get(nodeId) ?? this.#addReceiver(nodeId)
+  }
+
+  #addReceiver(nodeId: NodeId): Receiver {
+    const receiver = {
+      nodeId,
+      inFlightBytes: 0,
+      creditBytes: 0,
+      creditUntilMs: 0,
+      isAskingForCredit: false,
+      waiters: new Set<Waiter>(),
+    }
+    this.#receivers.set(nodeId, receiver)
+    return receiver
+  }
+}
+
+/** Request: the sender's overdraft. Response: the credit; 0 means "ask again later". */
+function encodeByteCount(bytes: number): Uint8Array {
+  const writer = new Writer(4)
+  writer.uint32(bytes)
+  return Buffer.concat(writer.finish())
+}
+
+const decodeByteCount = (body: Uint8Array): number => new Reader(body).uint32()

@@ -1,0 +1,124 @@
+// The progress of learners that are catching up, for operators. Each leader knows its own learners, so one RPC per node collects
+// those of the whole cluster.
+
+import type { LogId, NodeId, Offset } from '../../base/brand.ts'
+import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallMethod } from '../../peers/methods.ts'
+import type { SegmentInfo } from '../../storage/store.ts'
+
+const TIMEOUT_MS = 2_000
+/** The rate is measured over the last one or two intervals. */
+const RATE_INTERVAL_MS = 2_000
+
+export interface CatchUp {
+  readonly log: LogId
+  readonly leader: NodeId
+  /** The learner. */
+  readonly nodeId: NodeId
+  /** Includes what the learner skipped because tiered storage has it. */
+  readonly bytesDone: number
+  /** The size of the leader's local log. */
+  readonly bytesTotal: number
+  readonly bytesPerSecond: number
+}
+
+export interface CatchUpsOptions {
+  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  /** The other nodes that are up and know the RPC. */
+  readonly peers: () => readonly NodeId[]
+  readonly local: () => readonly CatchUp[]
+}
+
+export class CatchUps {
+  readonly #options: CatchUpsOptions
+
+  constructor(options: CatchUpsOptions) {
+    this.#options = options
+    options.calls.handle(CallMethod.CATCH_UPS, () =>
+      Promise.resolve(new TextEncoder().encode(JSON.stringify(options.local()))),
+    )
+  }
+
+  /** The learners of a leader that does not respond are missing. */
+  async describe(): Promise<readonly CatchUp[]> {
+    const { peers, local } = this.#options
+    const remote = await Promise.all(peers().map((peer) => this.#ask(peer)))
+    return [...local(), ...remote.flat()]
+  }
+
+  async #ask(peer: NodeId): Promise<readonly CatchUp[]> {
+    const { calls } = this.#options
+    try {
+      const response = await calls.call(peer, CallMethod.CATCH_UPS, new Uint8Array(0), TIMEOUT_MS)
+      return JSON.parse(new TextDecoder().decode(response)) as readonly CatchUp[]
+    } catch (error) {
+      if (error instanceof CallError) return []
+      throw error
+    }
+  }
+}
+
+/** How much a learner has of the segment that it is copying. */
+export interface CopiedBytes {
+  readonly baseOffset: Offset
+  readonly bytes: number
+  /** The bytes below this offset are an estimate. */
+  readonly countedFrom: Offset
+}
+
+/** Of a learner whose log ends at `end`; exact at the start of a segment. */
+export function estimatedCopy(segments: readonly SegmentInfo[], end: Offset): CopiedBytes {
+  const segment = segments.findLast(({ baseOffset }) => baseOffset <= end)
+  if (segment === undefined) return { baseOffset: end, bytes: 0, countedFrom: end }
+  const bytes = segment.bytes - bytesAbove([segment], end)
+  return { baseOffset: segment.baseOffset, bytes, countedFrom: end }
+}
+
+/** After the learner has acknowledged further bytes, up to the offset `end`. */
+export function withCopied(
+  copied: CopiedBytes,
+  segments: readonly SegmentInfo[],
+  { end, bytes }: { readonly end: Offset; readonly bytes: number },
+): CopiedBytes {
+  const { baseOffset } = segments.findLast((segment) => segment.baseOffset < end) ?? copied
+  return { ...copied, baseOffset, bytes: baseOffset === copied.baseOffset ? copied.bytes + bytes : bytes }
+}
+
+/** Within a segment, records are taken to be of equal size, unless `copied` has counted that segment's bytes. */
+export function bytesAbove(segments: readonly SegmentInfo[], from: Offset, copied?: CopiedBytes): number {
+  let sum = 0
+  for (const { baseOffset, endOffset, bytes } of segments) {
+    if (endOffset <= from) continue
+    if (baseOffset >= from) sum += bytes
+    else if (copied?.baseOffset === baseOffset && copied.bytes < bytes) sum += bytes - copied.bytes
+    else sum += (bytes * (endOffset - from)) / (endOffset - baseOffset)
+  }
+  return Math.round(sum)
+}
+
+export class RateMeter {
+  #older: { readonly sinceMs: number; bytes: number }
+  #newer: { readonly sinceMs: number; bytes: number }
+
+  constructor(nowMs: number) {
+    this.#older = { sinceMs: nowMs, bytes: 0 }
+    this.#newer = { sinceMs: nowMs, bytes: 0 }
+  }
+
+  add(bytes: number, nowMs: number): void {
+    this.#roll(nowMs)
+    this.#newer.bytes += bytes
+  }
+
+  bytesPerSecond(nowMs: number): number {
+    this.#roll(nowMs)
+    const elapsedMs = Math.max(1, nowMs - this.#older.sinceMs)
+    return Math.round(((this.#older.bytes + this.#newer.bytes) * 1000) / elapsedMs)
+  }
+
+  #roll(nowMs: number): void {
+    if (nowMs - this.#newer.sinceMs < RATE_INTERVAL_MS) return
+    this.#older = this.#newer
+    this.#newer = { sinceMs: nowMs, bytes: 0 }
+  }
+}

@@ -1,0 +1,200 @@
+// A leader with a learner: what it sends, when it changes the voters, and how the copy is throttled. Also who counts after a move.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { VoterSet } from '../../base/voter-set.ts'
+import { ManualTimers } from '../../peers/testing/manual-timers.ts'
+import { CatchUpThrottle, type Permit, UNTHROTTLED } from './catch-up-throttle.ts'
+import { inSyncCountOf } from '../leader/in-sync.ts'
+import { judgeGroup, type ReplicaReport } from '../loss/loss-verdicts.ts'
+import { tombstonesKeptFrom } from '../loss/spare.ts'
+import { at } from '../testing/fake-log.ts'
+import { APPEND, LoneGroup } from '../testing/lone-group.ts'
+
+const nodes = (...ids: number[]) => ids.map(asNodeId)
+const voters = (...ids: number[]) => nodes(...ids).map((nodeId) => ({ nodeId, directoryId: `d${nodeId}` }))
+const four = asNodeId(4)
+
+/** Node 4 is to replace node 3, and has been probed. */
+function withLearner(prepare: (lone: LoneGroup) => void = () => {}): LoneGroup {
+  const lone = new LoneGroup().established()
+  prepare(lone)
+  lone.up.add(4)
+  lone.group.peers.setStep({ id: 10, voters: voters(1, 2, 4) })
+  lone.group.pump()
+  return lone
+}
+
+test('R7: a learner at the same position as the voters does not share their uncommitted append', () => {
+  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  lone.ack(4)
+  lone.write()
+  lone.sync()
+  lone.ack(2)
+  lone.write()
+  lone.takeSent()
+  lone.group.pump()
+  const batches = lone.takeSent().map(({ to, message }) => [to, message.kind === 'append' && message.batches.length])
+  assert.deepEqual(batches, [
+    [2, 1],
+    [3, 2],
+    [4, 1],
+  ])
+})
+
+test("a learner's copy rate counts the throttled bytes, from their first acknowledgement on", () => {
+  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  lone.ack(4)
+  lone.write()
+  lone.sync()
+  lone.ack(2)
+  lone.nowMs += 2_000
+  lone.group.pump()
+  const { bytes } = lone.takeSent().findLast(({ to }) => to === 4)!
+  assert.ok(bytes.length > 0)
+  lone.ack(4)
+  lone.nowMs += 1_000
+  assert.equal(lone.group.catchUps()[0]?.bytesPerSecond, bytes.length)
+})
+
+test('a suspect learner lags even before the first commit, when it has nothing to copy', () => {
+  const lone = new LoneGroup().lead()
+  lone.up.add(4)
+  lone.group.peers.setStandingLearners(voters(4))
+  assert.deepEqual(lone.group.followers.lagging(30_000), [])
+  lone.ack(4, { suspect: true })
+  assert.deepEqual(lone.group.followers.lagging(30_000), [4])
+})
+
+test('the change waits for the learner and for its build, and an older step is ignored', () => {
+  const lone = withLearner((one) => one.knows.set(4, Level.MEMBERSHIP - 1))
+  const { peers } = lone.group
+  peers.setStep({ id: 9, voters: voters(1, 2, 5) })
+  assert.deepEqual(peers.learners, voters(4))
+  assert.deepEqual(
+    [peers.admits(four, 'd4'), peers.admits(four, 'other'), peers.admits(asNodeId(9), 'any')],
+    [true, false, true],
+  )
+  lone.ack(4)
+  assert.equal(lone.raft.changingVoters, false)
+  lone.knows.delete(4)
+  peers.changeIfReady()
+  assert.deepEqual([lone.raft.changingVoters, peers.committed], [true, undefined])
+})
+
+test('a change that the new set could not commit does not pause appends', () => {
+  const lone = new LoneGroup().established()
+  lone.goesDown(2)
+  lone.group.peers.setStep({ id: 1, voters: voters(1, 2) })
+  assert.ok(lone.raft.acceptsAppends)
+})
+
+test('R10: tombstones stay for a learner that is catching up', () => {
+  const lone = withLearner()
+  lone.ack(4, { durable: at(1, 2) })
+  assert.equal(tombstonesKeptFrom(lone.group), 2)
+})
+
+test('a learner whose node cannot read the bucket is not told to skip it', async () => {
+  for (const [verified, kind] of [
+    [0, 'append'],
+    [4, 'deferred'],
+  ] as const) {
+    const lone = withLearner((one) => {
+      one.remoteEnd = asOffset(4)
+      one.remoteStart = () => Promise.resolve(asOffset(verified))
+      one.snapshotComes = true
+    })
+    assert.deepEqual(lone.takeKinds(), [])
+    await new Promise((resolve) => setImmediate(resolve))
+    lone.group.pump()
+    const empty = { end: at(-1, 0), epochs: [], logStart: asOffset(0) }
+    lone.receive(4, { kind: 'mismatch', term: lone.raft.term, prev: lone.raft.end, ...empty })
+    lone.group.pump()
+    await new Promise((resolve) => setImmediate(resolve))
+    // An install above the local start waits for a committed producer snapshot.
+    assert.equal(lone.raft.followers.get(four)?.state === 'deferred' ? 'deferred' : 'append', kind)
+  }
+})
+
+test('a directory below the feature level defers a configuration, and raises its level', () => {
+  const lone = new LoneGroup({ level: Level.MEMBERSHIP - 1 })
+  lone.append({ starts: [{ ...APPEND.starts[0]!, voters: new VoterSet(voters(1, 2, 4)) }] })
+  assert.ok(lone.takeTrace().includes(`raise level to ${Level.MEMBERSHIP}`))
+  assert.deepEqual([lone.takeKinds().at(-1), String(lone.raft.voters)], ['deferred to 2', '1,2,3'])
+})
+
+test('min.insync.replicas counts in each set, and a complete set satisfies any minimum', () => {
+  const count = (joint: VoterSet, ...inSync: number[]) => inSyncCountOf(joint, (node) => inSync.includes(node))
+  assert.equal(count(new VoterSet(voters(1, 2, 3), voters(1, 2, 4)), 1, 3), 1)
+  assert.equal(count(new VoterSet(voters(1), voters(1, 2, 3)), 1, 2), 2)
+})
+
+test('partitions take turns within the window, which shrinks while producers write', async () => {
+  const time = new ManualTimers()
+  const throttle = new CatchUpThrottle({
+    env: { clock: time, timers: time },
+    calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
+    grantsCredit: () => true,
+    failed: (what) => assert.fail(what),
+  })
+  const inFlight: Permit[] = []
+  const served: string[] = []
+  const sender = (name: string) => {
+    const pump = (): void => {
+      for (let permit; (permit = throttle.acquire(four, UNTHROTTLED, pump));) {
+        permit.sent(permit.maxBytes)
+        inFlight.push(permit)
+        served.push(name)
+      }
+    }
+    return pump
+  }
+  const [large, small] = [sender('large'), sender('small')]
+  throttle.hasProduced = true
+  large()
+  small()
+  assert.deepEqual([throttle.sentBytes, served.splice(0).length], [1 << 20, 4])
+  for (const permit of inFlight.splice(0)) permit.release()
+  await time.pass(0)
+  assert.deepEqual(served, ['large', 'small', 'large', 'small'])
+  await time.pass(1_000)
+  assert.equal(throttle.sentBytes, (1 << 20) + (16 << 20))
+  throttle.close()
+})
+
+test('accepted loss takes the voters from the longest log', () => {
+  const state = (epoch: number, offset: number, more: Partial<ReplicaReport> = {}): ReplicaReport => ({
+    term: asLeaderEpoch(9),
+    suspect: false,
+    led: false,
+    end: at(epoch, offset),
+    torso: false,
+    ...more,
+  })
+  const lost = state(-1, 0, { suspect: true })
+  const recorded = { epoch: asLeaderEpoch(5), voters: voters(4, 5, 6) }
+  const judged = (holders: number[], states: Record<number, ReplicaReport>) => {
+    const map = new Map(Object.entries(states).map(([id, one]) => [asNodeId(Number(id)), one]))
+    const { verdict, reconfigure } = judgeGroup(map, { initial: nodes(1, 2, 3), recorded, holders: nodes(...holders) })
+    return [verdict.kind, 'clear' in verdict ? verdict.clear : [], reconfigure]
+  }
+  const moved = { sets: [nodes(4, 5, 7)] }
+  assert.deepEqual(judged([4, 5, 6], { 4: lost, 5: lost, 6: lost, 7: state(8, 3, moved) }), ['lost', [4], undefined])
+  assert.deepEqual(judged([4, 5, 6], { 4: lost, 5: lost, 6: state(2, 3) }), [
+    'lost',
+    [4, 6],
+    { node: 6, voters: recorded.voters },
+  ])
+  const learner = state(6, 3, { sets: [nodes(4, 5, 6)] })
+  assert.deepEqual(judged([4, 5, 6, 7], { 4: lost, 5: lost, 6: lost, 7: learner }), [
+    'lost',
+    [7],
+    { node: 7, voters: [] },
+  ])
+  assert.equal(judged([4, 5, 6, 7], { 4: lost, 5: lost, 6: learner })[0], 'unheard')
+  const joint = state(7, 3, { sets: [nodes(4, 5, 6), nodes(4, 5, 7)] })
+  assert.equal(judged([4, 5, 6, 7], { 4: lost, 5: lost, 6: joint, 7: joint })[0], 'joint')
+})

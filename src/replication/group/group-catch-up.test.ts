@@ -1,0 +1,141 @@
+// A leader's dealings with followers that are behind: who is throttled, when a learner verifies the bucket, and which learners it feeds.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset, type Offset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { CallError } from '../../peers/rpc.ts'
+import { ManualTimers } from '../../peers/testing/manual-timers.ts'
+import { CatchUpThrottle, type ThrottledSides, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
+import { RateMeter } from '../catch-up/catch-ups.ts'
+import { RemoteStarts } from '../catch-up/remote-starts.ts'
+import { LoneGroup } from '../testing/lone-group.ts'
+
+const voters = (...ids: number[]) => ids.map((id) => ({ nodeId: asNodeId(id), directoryId: `d${id}` }))
+const four = asNodeId(4)
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
+
+/** Node 3 has been behind for 5 s. Returns how the next append to it is throttled. */
+function throttlesOfLaggard(sides: ThrottledSides, isOtherCaughtUp: boolean): ThrottledSides[] {
+  const lone = new LoneGroup().established()
+  const asked: ThrottledSides[] = []
+  lone.throttle.config = { ...lone.throttle.config, sidesOf: () => sides }
+  lone.throttle.acquire = (to, wanted) => {
+    if (to === 3) asked.push(wanted)
+    return undefined
+  }
+  lone.write()
+  lone.sync()
+  lone.ack(2)
+  if (!isOtherCaughtUp) lone.goesDown(2)
+  lone.nowMs += 5_000
+  lone.group.pump()
+  return asked
+}
+
+test('a lagging voter is throttled only if a throttle names it and commits do not need it', () => {
+  const throttled = { leader: true, follower: false }
+  assert.deepEqual(throttlesOfLaggard(throttled, true), [throttled])
+  assert.deepEqual(throttlesOfLaggard(throttled, false), [])
+  assert.deepEqual(throttlesOfLaggard(UNTHROTTLED, true), [])
+})
+
+/** Node 4 is a learner of a tiered partition. `answers` has one entry for each request to verify the bucket. */
+function withTieredLearner() {
+  const lone = new LoneGroup().established()
+  const answers: ((start: undefined) => void)[] = []
+  lone.remoteEnd = asOffset(4)
+  lone.remoteStart = () => new Promise((resolve) => answers.push(resolve))
+  lone.up.add(4)
+  lone.group.peers.setStandingLearners(voters(4))
+  lone.group.pump()
+  return { lone, answers }
+}
+
+test('a learner whose replica is not open yet is asked again only after a pause', async () => {
+  const { lone, answers } = withTieredLearner()
+  answers[0]!(undefined)
+  await nextTurn()
+  lone.group.pump()
+  assert.equal(answers.length, 1)
+  lone.tick()
+  lone.group.pump()
+  assert.equal(answers.length, 2)
+})
+
+const ENDS: Record<string, (lone: LoneGroup) => void> = {
+  'its group is closed': (lone) => lone.group.close(),
+  'its leadership has ended': (lone) => lone.receive(2, { kind: 'higher-term', term: asLeaderEpoch(9) }),
+}
+
+for (const [name, end] of Object.entries(ENDS)) {
+  test(`a leader ignores a learner's late answer once ${name}`, async () => {
+    const lone = new LoneGroup().established()
+    const { promise, resolve } = Promise.withResolvers<Offset>()
+    lone.remoteEnd = asOffset(4)
+    lone.remoteStart = () => promise
+    lone.up.add(4)
+    lone.group.peers.setStandingLearners(voters(4))
+    lone.group.pump()
+    end(lone)
+    lone.takeTrace()
+    resolve(asOffset(4))
+    await nextTurn()
+    assert.deepEqual(lone.takeTrace(), [])
+  })
+}
+
+test('a learner whose node does not answer skips nothing', async () => {
+  const starts = new RemoteStarts({
+    calls: { handle: () => {}, call: () => Promise.reject(new CallError('no answer')) },
+    verify: () => undefined,
+  })
+  assert.equal(await starts.ask(four, asLogId('t-0'), { from: asOffset(2), to: asOffset(9) }), 2)
+})
+
+test('a learner is caught up at the commit position, although the log is longer', () => {
+  const lone = new LoneGroup().established()
+  lone.up.add(4)
+  lone.group.peers.setStandingLearners(voters(4))
+  lone.group.pump()
+  lone.ack(4)
+  lone.write()
+  lone.nowMs += 5_000
+  assert.equal(lone.group.followers.caughtUpMs(four), lone.nowMs)
+})
+
+test('a step that only removes a voter begins a change', () => {
+  const lone = new LoneGroup().established()
+  lone.group.peers.setStep({ id: 1, voters: voters(1, 2) })
+  assert.ok(lone.raft.changingVoters)
+})
+
+test('the Raft core hears of the learners only when they change', (t) => {
+  const lone = new LoneGroup().established()
+  lone.knows.set(4, Level.MEMBERSHIP - 1)
+  const step = t.mock.method(lone.raft, 'step')
+  for (const ids of [[4], [4], [4, 5], [5], [6]]) lone.group.peers.setStandingLearners(voters(...ids))
+  const told = step.mock.calls.flatMap(({ arguments: [event] }) => (event.kind === 'learners' ? [event.nodes] : []))
+  assert.deepEqual(told, [[4], [4, 5], [5], [6]])
+})
+
+test('an append that is smaller than its permit occupies only its own size of the window', () => {
+  const time = new ManualTimers()
+  const throttle = new CatchUpThrottle({
+    env: { clock: time, timers: time },
+    calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
+    grantsCredit: () => true,
+    failed: (what) => assert.fail(what),
+  })
+  for (let i = 0; i < 100; i++) throttle.acquire(four, UNTHROTTLED, () => {})?.sent(1_000)
+  throttle.close()
+  assert.equal(throttle.sentBytes, 100_000)
+})
+
+test('a copy rate follows the last few seconds', () => {
+  const meter = new RateMeter(0)
+  for (let second = 1; second <= 10; second++) meter.add(1_000, second * 1_000 - 1)
+  assert.ok(Math.abs(meter.bytesPerSecond(10_000) - 1_000) < 400)
+  meter.bytesPerSecond(13_000)
+  assert.equal(meter.bytesPerSecond(16_000), 0)
+})

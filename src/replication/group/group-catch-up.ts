@@ -1,0 +1,161 @@
+// What a leader decides for followers that are behind: whether an append needs a permit of the node's throttle, and where a new
+// learner's log begins. It also measures the learners' progress.
+
+import type { LocalStart, LogId, NodeId, Offset } from '../../base/brand.ts'
+import type { LocalBytes } from '../../raft/events.ts'
+import type { Raft } from '../../raft/raft.ts'
+import type { StoredLog } from '../../storage/store.ts'
+import type { ThrottledSides } from '../catch-up/catch-up-throttle.ts'
+import {
+  bytesAbove,
+  type CatchUp,
+  type CopiedBytes,
+  estimatedCopy,
+  RateMeter,
+  withCopied,
+} from '../catch-up/catch-ups.ts'
+import type { Followers } from '../leader/followers.ts'
+import type { WireBatch } from './group-codec.ts'
+import type { GroupNode } from './group-node.ts'
+
+/** A follower that held everything this recently gets live records, which are never throttled. */
+const CAUGHT_UP_MS = 1_000
+
+export interface GroupCatchUpOptions {
+  readonly node: GroupNode
+  readonly group: LogId
+  readonly stored: StoredLog
+  readonly raft: Raft<WireBatch>
+  readonly followers: Followers
+  /** As `GroupListener.remoteEnd`. */
+  readonly remoteEnd: () => Offset | undefined
+  /** There may be something to send now. */
+  readonly ready: () => void
+  /** Leaves the follower alone for a while. */
+  readonly defer: (to: NodeId) => void
+}
+
+interface Learner {
+  readonly meter: RateMeter
+  /** How far its node has verified the bucket. */
+  remoteStart: Offset | 'unknown' | 'asking'
+  /** Counted while it catches up, because offsets say little about bytes where records differ in size. */
+  copied: CopiedBytes | undefined
+}
+
+export class GroupCatchUp {
+  readonly #options: GroupCatchUpOptions
+  readonly #learners = new Map<NodeId, Learner>()
+
+  constructor(options: GroupCatchUpOptions) {
+    this.#options = options
+  }
+
+  /** For an append from that offset. Undefined: it needs no permit. */
+  throttleOf(to: NodeId, from: Offset): ThrottledSides | undefined {
+    const { node, group, stored, raft, followers } = this.#options
+    if (from >= raft.commit.offset || stored.priority === 'metadata') return this.#uncounted(to)
+    // Producers are waiting while the voters change.
+    if (raft.changingVoters || followers.isCaughtUp(to, CAUGHT_UP_MS)) return this.#uncounted(to)
+    const sides = node.throttle.config.sidesOf(group, to)
+    if (followers.isLearner(to)) {
+      const learner = this.#learner(to)
+      // The first append is a guess, which the learner rejects if it has less.
+      if (learner.copied === undefined || from < learner.copied.countedFrom) {
+        learner.copied = estimatedCopy(stored.segments(), from)
+      }
+      return { ...sides, reassignment: true }
+    }
+    if (!sides.leader && !sides.follower) return undefined
+    // Producers would wait for the throttle if commits needed this voter.
+    const isSpare = followers.voterSet.hasQuorum(
+      (voter) => voter === node.nodeId || followers.isCaughtUp(voter, CAUGHT_UP_MS),
+    )
+    return isSpare ? sides : undefined
+  }
+
+  /** The bytes of an append without a permit are not reported to `acknowledged`. */
+  #uncounted(to: NodeId): undefined {
+    const learner = this.#learners.get(to)
+    if (learner !== undefined) learner.copied = undefined
+  }
+
+  /** The bytes that the follower is planned from. Undefined: a learner's node is still verifying the bucket. */
+  bytesFor(to: NodeId): LocalBytes | undefined {
+    const { stored, followers, remoteEnd } = this.#options
+    if (!followers.isLearner(to)) return stored
+    const end = remoteEnd()
+    if (end === undefined || end <= stored.localStart) return stored
+    const learner = this.#learner(to)
+    if (learner.remoteStart === 'unknown') this.#askForRemoteStart(to, learner, end)
+    const start = learner.remoteStart
+    if (typeof start !== 'number') return undefined
+    if (start > end || start <= stored.localStart) return stored
+    const { tombstonesRemovedBelow } = stored
+    return { localStart: start as number as LocalStart, tombstonesRemovedBelow }
+  }
+
+  /** The follower has that many more bytes durably. */
+  acknowledged(from: NodeId, bytes: number): void {
+    const { node, stored, raft, followers } = this.#options
+    if (!followers.isLearner(from)) return
+    const learner = this.#learner(from)
+    learner.meter.add(bytes, node.clock.monotonicMs())
+    const end = raft.followers.get(from)?.match.offset
+    if (learner.copied === undefined || end === undefined) return
+    learner.copied = withCopied(learner.copied, stored.segments(), { end, bytes })
+  }
+
+  /** Its node is down, or it is a learner no more. */
+  forget(learner: NodeId): void {
+    this.#learners.delete(learner)
+  }
+
+  forgetAll(): void {
+    this.#learners.clear()
+  }
+
+  /** Of each learner, if this replica leads. */
+  describe(): CatchUp[] {
+    const { node, group, stored, raft, followers } = this.#options
+    const learners = [...raft.followers].filter(([nodeId]) => followers.isLearner(nodeId))
+    return learners.map(([nodeId, { match }]) => {
+      const segments = stored.segments()
+      const bytesTotal = bytesAbove(segments, 0 as Offset)
+      const { meter, copied } = this.#learners.get(nodeId) ?? {}
+      return {
+        log: group,
+        leader: node.nodeId,
+        nodeId,
+        bytesTotal,
+        bytesDone: bytesTotal - bytesAbove(segments, match.offset, copied),
+        bytesPerSecond: meter?.bytesPerSecond(node.clock.monotonicMs()) ?? 0,
+      }
+    })
+  }
+
+  #askForRemoteStart(to: NodeId, learner: Learner, end: Offset): void {
+    const { node, group, stored, raft, ready, defer } = this.#options
+    const state = raft.followers.get(to)?.state
+    if (state === 'down' || state === 'deferred') return
+    learner.remoteStart = 'asking'
+    const range = { from: stored.localStart as number as Offset, to: end }
+    const asked = node.remoteStarts.ask(to, group, range).then((start) => {
+      if (this.#learners.get(to) !== learner) return
+      learner.remoteStart = start ?? 'unknown'
+      if (start === undefined) defer(to)
+      else ready()
+    })
+    asked.catch((error: unknown) => node.failed(`the remote start of ${group}`, error))
+  }
+
+  #learner(nodeId: NodeId): Learner {
+    let learner = this.#learners.get(nodeId)
+    if (learner === undefined) {
+      const meter = new RateMeter(this.#options.node.clock.monotonicMs())
+      learner = { meter, remoteStart: 'unknown', copied: undefined }
+      this.#learners.set(nodeId, learner)
+    }
+    return learner
+  }
+}

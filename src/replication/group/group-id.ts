@@ -1,0 +1,28 @@
+// How the id of a group is read from a frame: u16 length, then its characters. (Written with `Writer.string(id, false)`.)
+
+import { assert } from '../../base/assert.ts'
+import { asLogId, type LogId } from '../../base/brand.ts'
+import type { Reader } from '../../protocol/reader.ts'
+
+const GROUP_ID_BYTES_MAX = 255
+
+const utf8 = new TextDecoder()
+
+export const groupIdOf = (key: Uint8Array): LogId => asLogId(utf8.decode(key))
+
+/** The id in UTF-8. */
+export function groupKeyOf(id: LogId): Uint8Array {
+  const key = Uint8Array.from(Buffer.from(id))
+  assert(key.length <= GROUP_ID_BYTES_MAX, 'a group id is too long')
+  return key
+}
+
+/** Throws ProtocolError. */
+export function readGroupId(reader: Reader): LogId {
+  const length = reader.uint16()
+  if (length === 0 || length > GROUP_ID_BYTES_MAX) reader.fail(`group id of ${length} bytes`)
+  const outer = reader.enter(length)
+  const id = groupIdOf(reader.rest())
+  reader.leave(outer)
+  return id
+}

@@ -1,0 +1,145 @@
+// The other nodes that one replica deals with, and a leader's part in moving its group. The controller names the next voter set (a
+// step). The leader feeds the new members as learners, and asks the Raft core for the change once they have nearly caught up.
+
+import type { LeaderEpoch, NodeId, Offset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import type { Voter } from '../../base/voter.ts'
+import { VoterSet, voterSetProblem } from '../../base/voter-set.ts'
+import type { RaftEvent } from '../../raft/events.ts'
+import type { Raft } from '../../raft/raft.ts'
+import type { StoredLog } from '../../storage/store.ts'
+import type { Followers } from '../leader/followers.ts'
+import type { WireBatch } from './group-codec.ts'
+import type { GroupNode } from './group-node.ts'
+
+/** A change pauses appends until the new set holds the whole log, so its members must not be further behind than this. */
+const LAG_MS_MAX = 200
+
+export interface VoterStep {
+  readonly voters: readonly Voter[]
+  /** A later step has a higher id. */
+  readonly id: number
+}
+
+/** A committed epoch whose configuration is a single voter set. */
+export interface CommittedConfiguration {
+  readonly epoch: LeaderEpoch
+  readonly startOffset: Offset
+  readonly voters: readonly Voter[]
+}
+
+export interface GroupPeersOptions {
+  readonly node: Pick<GroupNode, 'nodeId' | 'clock' | 'store' | 'isUp' | 'knowsLevel'>
+  readonly stored: Pick<StoredLog, 'epochs'>
+  readonly raft: Raft<WireBatch>
+  readonly followers: Followers
+  readonly step: (event: RaftEvent<WireBatch>) => void
+  /** The node is a learner no more. */
+  readonly forget: (learner: NodeId) => void
+}
+
+export class GroupPeers {
+  readonly #options: GroupPeersOptions
+  /** The core is told when these go up or down. Telling every group of every node would not scale. */
+  readonly #tracked = new Set<NodeId>()
+  /** Learners under every leadership of this replica. */
+  #standing: readonly Voter[] = []
+  /** Both end with the leader's epoch. */
+  #step: VoterStep | undefined
+  #learners: readonly Voter[] = []
+
+  constructor(options: GroupPeersOptions) {
+    this.#options = options
+  }
+
+  /** As leader: the followers that are in neither voter set. */
+  get learners(): readonly Voter[] {
+    const { voters } = this.#options.raft
+    return this.#learners.filter(({ nodeId }) => !voters.has(nodeId))
+  }
+
+  /** Defined while this replica leads an established epoch of a single voter set, and has begun no change. */
+  get committed(): CommittedConfiguration | undefined {
+    const { raft, stored } = this.#options
+    if (!raft.established || raft.voters.isJoint || raft.changingVoters) return undefined
+    const { epoch, start } = stored.epochs.entries.at(-1)!
+    return { epoch, startOffset: start, voters: raft.voters.current }
+  }
+
+  isTracked(peer: NodeId): boolean {
+    return this.#tracked.has(peer)
+  }
+
+  /** To be called before the core meets the node: as a voter, a learner, a leader or a candidate. */
+  track(peer: NodeId): void {
+    if (this.#tracked.has(peer)) return
+    const { node, step } = this.#options
+    this.#tracked.add(peer)
+    if (node.isUp(peer)) step({ kind: 'peer-up', peer, nowMs: node.clock.monotonicMs() })
+  }
+
+  /**
+   * Law R6: a known node with another directory is another replica. An unknown node is heard, because it may belong to a configuration
+   * that has not reached this replica; the core never counts it.
+   */
+  admits(peer: NodeId, directoryId: string): boolean {
+    const known =
+      this.#options.raft.voters.directoryOf(peer) ?? this.#learners.find(({ nodeId }) => nodeId === peer)?.directoryId
+    return known === undefined || known === directoryId
+  }
+
+  setStandingLearners(learners: readonly Voter[]): void {
+    this.#standing = learners
+    this.#updateLearners()
+  }
+
+  /** As leader, for this epoch. A step that is older than the present one is ignored. */
+  setStep(step: VoterStep | undefined): void {
+    if (step !== undefined && step.id < (this.#step?.id ?? 0)) return
+    this.#step = step
+    this.#updateLearners()
+    this.changeIfReady()
+  }
+
+  /** The next leadership takes its step from fresh metadata. */
+  leadershipEnded(): void {
+    if (this.#step !== undefined) this.setStep(undefined)
+  }
+
+  changeIfReady(): void {
+    const to = this.#step?.voters
+    const { node, raft, step } = this.#options
+    if (to === undefined || !raft.canChangeVoters(to) || !this.#isReady(to)) return
+    step({ kind: 'change-voters', to, nowMs: node.clock.monotonicMs() })
+  }
+
+  #isReady(to: readonly Voter[]): boolean {
+    const { node, raft, followers } = this.#options
+    const { voters } = raft
+    const isReached = to.length === voters.current.length && to.every((one) => voters.includes(one))
+    if (isReached || voterSetProblem(voters.current, to) !== undefined) return false
+    if (node.store.level < Level.MEMBERSHIP) return false
+    const joint = new VoterSet(voters.current, to)
+    const isCaughtUp = (peer: NodeId): boolean =>
+      peer === node.nodeId || (followers.isCaughtUp(peer, LAG_MS_MAX) && node.knowsLevel(peer, Level.MEMBERSHIP))
+    const isOlderBuild = (peer: NodeId): boolean => node.isUp(peer) && !node.knowsLevel(peer, Level.MEMBERSHIP)
+    return (
+      joint.nodes.every((peer) => (voters.has(peer) ? !isOlderBuild(peer) : isCaughtUp(peer))) &&
+      joint.hasQuorum(isCaughtUp)
+    )
+  }
+
+  #updateLearners(): void {
+    const { node, raft, step, forget } = this.#options
+    const wanted = new Map<NodeId, Voter>()
+    for (const one of [...(this.#step?.voters ?? []), ...this.#standing]) wanted.set(one.nodeId, one)
+    wanted.delete(node.nodeId)
+    const gone = this.#learners.filter(({ nodeId }) => !wanted.has(nodeId))
+    const isSame = gone.length === 0 && wanted.size === this.#learners.length
+    this.#learners = [...wanted.values()]
+    if (isSame) return
+    for (const peer of wanted.keys()) this.track(peer)
+    step({ kind: 'learners', nodes: [...wanted.keys()] })
+    for (const { nodeId } of gone) if (!raft.voters.has(nodeId)) forget(nodeId)
+  }
+}

@@ -1,0 +1,40 @@
+// Encodes one group's messages for its peers: as entries of the turn's batched frame where possible, and otherwise as frames of their own.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import type { Message } from '../../raft/messages.ts'
+import type { AppendPlan } from '../leader/append-frame.ts'
+import * as entry from '../batched/entry-codec.ts'
+import { encodeGroupMessage } from './group-codec.ts'
+import { groupKeyOf } from './group-id.ts'
+import type { GroupNode } from './group-node.ts'
+
+export class GroupSender {
+  readonly key: Uint8Array
+  readonly #node: GroupNode
+  readonly #group: LogId
+
+  constructor(node: GroupNode, group: LogId) {
+    this.key = groupKeyOf(group)
+    this.#node = node
+    this.#group = group
+  }
+
+  sendControl(to: NodeId, message: Message): void {
+    if (message.kind === 'ack' && entry.isSteadyAck(message)) {
+      const space = this.#node.addEntry(to, 'control', entry.ackBytes(this.key))
+      if (space !== undefined) return entry.putAck(space, this.key, message)
+    }
+    const writer = this.#node.groupFrame()
+    encodeGroupMessage(writer, this.#group, message)
+    this.#node.send(to, 'control', writer.finish())
+  }
+
+  /** Copies the batches. False: nothing was sent, and the append needs an `AppendFrame`. */
+  batchAppend(to: NodeId, plan: AppendPlan, fields: entry.AppendFields, run: entry.BatchRun): boolean {
+    if (!entry.isSteadyAppend(plan, fields)) return false
+    const space = this.#node.addEntry(to, 'data', entry.appendBytes(this.key, run.bytes))
+    if (space === undefined) return false
+    entry.putAppend(space, this.key, fields, run)
+    return true
+  }
+}

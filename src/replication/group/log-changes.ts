@@ -1,0 +1,104 @@
+// Carries out the changes of the log that consensus asks for: first in storage, then whoever follows the log hears of them.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type LeaderEpoch, type Offset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { LogOp } from '../../raft/events.ts'
+import type { StoredLog } from '../../storage/store.ts'
+import type { WireBatch } from './group-codec.ts'
+import type { GroupListener } from './group-listener.ts'
+import type { GroupNode } from './group-node.ts'
+import type { LogStarts } from './log-starts.ts'
+
+const REPLICATED = { replicated: true }
+
+export interface LogChangesOptions {
+  readonly node: Pick<GroupNode, 'failed' | 'store'>
+  readonly stored: StoredLog
+  readonly listener: GroupListener
+  readonly logStarts: LogStarts
+  readonly commit: () => Position
+  /** The replica takes part no longer. */
+  readonly isClosed: () => boolean
+}
+
+export class LogChanges {
+  readonly #options: LogChangesOptions
+
+  constructor(options: LogChangesOptions) {
+    this.#options = options
+  }
+
+  apply(op: LogOp<WireBatch>): void {
+    const { node, stored, listener, logStarts } = this.#options
+    switch (op.kind) {
+      case 'start-epoch':
+        return stored.startEpoch(op.epoch, op.voters)
+      case 'truncate':
+        stored.truncate(op.to)
+        return listener.onTruncated(op.to)
+      case 'append':
+        return this.#append(op.batches)
+      case 'install': {
+        stored.install(op)
+        logStarts.moved()
+        listener.onTruncated({ epoch: -1 as LeaderEpoch, offset: asOffset(0) })
+        return listener.onLogStart(op.logStart)
+      }
+      case 'advance-log-start': {
+        const kept = listener.beforeLogStart(op.offset)
+        if (kept === undefined) return this.#moveLogStart(op.offset)
+        const moved = kept.then(() => this.#moveLogStart(op.offset))
+        moved.catch((error: unknown) => node.failed(`the log start of ${stored.id}`, error))
+        return undefined
+      }
+    }
+  }
+
+  /**
+   * The bytes below the offset, a batch's border, go from this disk. True: that is durable. False: it can't be now; the log may also
+   * have changed since it was asked.
+   */
+  async release(to: Offset): Promise<boolean> {
+    const { node, stored, listener, isClosed, commit } = this.#options
+    const at = { epoch: stored.epochs.epochAt(asOffset(to - 1)), offset: to }
+    const canGo = (): boolean =>
+      !isClosed() &&
+      node.store.level >= Level.TIERS &&
+      to > stored.localStart &&
+      comparePositions(at, commit()) <= 0 &&
+      stored.epochs.holds(at, stored.end.offset)
+    if (!canGo()) return false
+    await listener.beforeLogStart(to)
+    if (!canGo()) return false
+    stored.release(to)
+    await stored.settled()
+    return !isClosed()
+  }
+
+  #append(batches: readonly WireBatch[]): void {
+    const { stored, listener } = this.#options
+    const first = batches[0]
+    const last = batches.at(-1)
+    assert(first !== undefined && last !== undefined, 'an append without a batch')
+    const { within, at } = first
+    const end = last.at + last.summary.bytes
+    const bytes = end - at === within.length ? within : within.subarray(at, end)
+    stored.append(
+      bytes,
+      batches.map(({ summary }) => summary),
+      REPLICATED,
+    )
+    listener.onReplicated(bytes, first.baseOffset)
+  }
+
+  /** A later one, or an install, may have overtaken it. */
+  #moveLogStart(offset: Offset): void {
+    const { stored, listener, logStarts, isClosed } = this.#options
+    if (isClosed() || offset <= stored.logStart) return
+    stored.advanceLogStart(offset)
+    logStarts.moved()
+    listener.onLogStart(offset)
+  }
+}

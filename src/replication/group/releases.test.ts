@@ -1,0 +1,114 @@
+// When a replica lets go of its older bytes (law R10): only what is committed and its own log, once what must be known of it is kept.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { at } from '../testing/fake-log.ts'
+import { LoneGroup, type LoneGroupOptions } from '../testing/lone-group.ts'
+
+/** What is settled goes on, and what comes of it. */
+async function turn(): Promise<void> {
+  for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
+}
+
+/** Follows node 2, and knows that (2, 6) is committed; its log ends at 6. */
+function following(options: LoneGroupOptions = {}): LoneGroup {
+  const group = new LoneGroup(options)
+  group.append({ commit: at(2, 6) })
+  group.takeTrace()
+  return group
+}
+
+interface Asked {
+  outcome: boolean | undefined
+}
+
+function release(group: LoneGroup, to: number): Asked {
+  const asked: Asked = { outcome: undefined }
+  void group.group.release(asOffset(to)).then((outcome) => (asked.outcome = outcome))
+  return asked
+}
+
+test('it goes once what must be known is kept, and that is told once it is durable', async () => {
+  const group = following()
+  const kept = Promise.withResolvers<void>()
+  group.keeps = kept.promise
+  const asked = release(group, 4)
+  await turn()
+  assert.deepEqual([group.takeTrace(), asked.outcome], [[], undefined])
+  kept.resolve()
+  await turn()
+  assert.deepEqual([group.takeTrace(), asked.outcome], [['release up to 4'], undefined])
+  group.sync()
+  await turn()
+  assert.equal(asked.outcome, true)
+  const again = release(group, 4)
+  await turn()
+  assert.equal(again.outcome, false)
+})
+
+test('nothing goes that is not committed, nor before formats allow it', async () => {
+  const uncommitted = new LoneGroup()
+  uncommitted.append({ commit: at(1, 3) })
+  const older = following({ level: Level.TIERS - 1 })
+  for (const group of [uncommitted, older]) {
+    group.takeTrace()
+    // Nor is anything to be kept for it.
+    group.keeps = new Promise(() => {})
+    const asked = release(group, 4)
+    await turn()
+    assert.deepEqual([group.takeTrace(), asked.outcome], [[], false])
+  }
+})
+
+const MEANWHILE: Readonly<Record<string, (group: LoneGroup) => void>> = {
+  'it has closed': (group) => group.group.close(),
+  'another release went further': (group) => group.log.release(asOffset(5)),
+  'its log has begun anew': (group) =>
+    group.log.install({ logStart: asOffset(2), epochs: group.log.epochs.entries.slice(0, 1) }),
+}
+for (const [what, happens] of Object.entries(MEANWHILE)) {
+  test(`nothing goes where ${what} by the time that it could`, async () => {
+    const group = following()
+    const kept = Promise.withResolvers<void>()
+    group.keeps = kept.promise
+    const asked = release(group, 4)
+    happens(group)
+    group.takeTrace()
+    kept.resolve()
+    await turn()
+    assert.deepEqual([group.takeTrace(), asked.outcome], [[], false])
+  })
+}
+
+test('a replica that closes before it is durable promises nothing', async () => {
+  const group = following()
+  const asked = release(group, 4)
+  await turn()
+  group.group.close()
+  group.sync()
+  await turn()
+  assert.equal(asked.outcome, false)
+})
+
+test('damage goes by the word of the leader, and not by that of an earlier one', async () => {
+  for (const [term, localStart] of [
+    [1, 0],
+    [2, 4],
+  ] as const) {
+    const group = following({ damage: [2, 4] })
+    group.receive(2, {
+      kind: 'install',
+      term: asLeaderEpoch(term),
+      logStart: asOffset(0),
+      begin: asOffset(5),
+      epochs: [{ epoch: asLeaderEpoch(1), start: asOffset(0) }],
+      keep: at(1, 5),
+      tombstonesRemovedBelow: asOffset(0),
+      snapshot: undefined,
+    })
+    await turn()
+    assert.equal(group.log.localStart, localStart)
+  }
+})

@@ -1,0 +1,23 @@
+// Where consensus and storage meet: once a step is carried out, both say the same of the replica. Checked before anybody hears of the step.
+
+import { AssertionError } from '../../base/assert.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { Raft } from '../../raft/raft.ts'
+import type { StoredLog } from '../../storage/store.ts'
+
+export function assertConsistent(
+  { id, end, hardState }: Pick<StoredLog, 'id' | 'end' | 'hardState'>,
+  raft: Pick<Raft, 'end' | 'term'>,
+  committed: Position | undefined,
+): void {
+  if (comparePositions(end, raft.end) !== 0) {
+    throw new AssertionError(`${id}: storage ends at ${end.offset}, consensus at ${raft.end.offset}`)
+  }
+  // Law R2: nothing is sent in a term that storage does not know.
+  if (hardState.term !== raft.term) {
+    throw new AssertionError(`${id}: storage is in term ${hardState.term}, consensus in ${raft.term}`)
+  }
+  if (committed !== undefined && comparePositions(committed, end) > 0) {
+    throw new AssertionError(`${id}: committed up to ${committed.offset}, and the log ends at ${end.offset}`)
+  }
+}

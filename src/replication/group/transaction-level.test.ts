@@ -1,0 +1,60 @@
+// Transactional batches and snapshots reach only replicas whose build and directory have the feature level.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { stampBatch } from '../../records/batch-header.ts'
+import { buildMarker } from '../../records/markers.ts'
+import { at, oneRecord } from '../testing/fake-log.ts'
+import { LoneGroup } from '../testing/lone-group.ts'
+import { TRANSACTIONAL_SNAPSHOT_VERSION } from './transaction-level.ts'
+
+const term = asLeaderEpoch(2)
+const marker = () => buildMarker({ producerId: 1, producerEpoch: 0, committed: true, coordinatorEpoch: 1 }, 1000)
+
+test('a directory below the level defers them', () => {
+  for (const level of [Level.TRANSACTIONS - 1, Level.TRANSACTIONS]) {
+    const group = new LoneGroup({ level })
+    const batch = marker()
+    stampBatch(batch, 0, asOffset(6), term)
+    group.append({}, [batch])
+    assert.equal(group.log.end.offset, level === Level.TRANSACTIONS ? 7 : 6)
+    group.takeSent()
+    const [begin, none] = [asOffset(40), asOffset(0)]
+    const install = {
+      term,
+      logStart: begin,
+      begin,
+      epochs: [{ epoch: term, start: asOffset(6) }],
+      keep: at(2, 50),
+      tombstonesRemovedBelow: none,
+      snapshot: { at: at(2, 45), totalBytes: 1, from: 0 },
+    }
+    group.receive(2, { kind: 'install', ...install }, [Uint8Array.of(TRANSACTIONAL_SNAPSHOT_VERSION)])
+    assert.equal(group.takeKinds().includes('deferred to 2'), level < Level.TRANSACTIONS)
+  }
+})
+
+test('a follower whose disk is full takes markers from its reserve, but no records with them', () => {
+  const group = new LoneGroup()
+  group.admits = (_bytes, priority) => priority !== 'records'
+  const batch = marker()
+  stampBatch(batch, 0, asOffset(6), term)
+  group.append({}, [batch, oneRecord(2, 7)])
+  assert.deepEqual([group.takeKinds(), group.log.end.offset], [['deferred to 2'], 6])
+  group.append({}, [batch])
+  assert.equal(group.log.end.offset, 7)
+})
+
+test('a leader does not send them to an earlier build', () => {
+  const group = new LoneGroup().established()
+  group.knows.set(3, Level.TRANSACTIONS - 1)
+  group.group.append(marker(), undefined)
+  group.group.pump()
+  const sent = group.takeSent().filter(({ bytes }) => bytes.length > 0)
+  assert.deepEqual(
+    sent.map(({ to }) => to),
+    [2],
+  )
+})

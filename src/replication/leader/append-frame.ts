@@ -1,0 +1,82 @@
+// One append of a leader as it goes to followers. Those that are at the same place get the same frame, so its batches are read, and
+// their checksum is computed, once for all of them.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import { payloadCrc } from '../../peers/transport/frames.ts'
+import type { SendPlan } from '../../raft/events.ts'
+import type { Raft } from '../../raft/raft.ts'
+import { hasTransactionalBatch } from '../../records/markers.ts'
+import type { StoredBytes } from '../../storage/store.ts'
+import { hasConfiguration } from '../epoch-starts-codec.ts'
+import { encodeGroupMessage, type WireBatch } from '../group/group-codec.ts'
+import type { GroupNode } from '../group/group-node.ts'
+
+export type AppendPlan = Extract<SendPlan, { kind: 'append' }>
+
+export class AppendFrame {
+  /** A follower that has taken it holds the log up to here. */
+  readonly upTo: Position
+  /** Its batches have so many bytes. */
+  readonly bytes: number
+  readonly #node: GroupNode
+  readonly #plan: AppendPlan
+  readonly #chunks: readonly Uint8Array[]
+  readonly #batches: readonly Uint8Array[]
+  readonly #crc: number
+  readonly #release: (() => void) | undefined
+  /** Who made it is one of them until `close`; the others are connections that have not taken its bytes yet. */
+  #users = 1
+
+  constructor(
+    of: { readonly node: GroupNode; readonly group: LogId; readonly raft: Raft<WireBatch> },
+    plan: AppendPlan,
+    read: StoredBytes | undefined,
+  ) {
+    const { prev, starts, probe } = plan
+    const { term, commit, logStart, round } = of.raft.appendFields
+    const writer = of.node.groupFrame()
+    encodeGroupMessage(
+      writer,
+      of.group,
+      { kind: 'append', term, commit, logStart, round, prev, starts, probe, batches: [] },
+      read?.chunks,
+    )
+    this.upTo = { epoch: starts.at(-1)?.epoch ?? prev.epoch, offset: read?.next ?? plan.from }
+    this.bytes = read?.bytes ?? 0
+    this.#node = of.node
+    this.#plan = plan
+    this.#chunks = writer.finish()
+    this.#batches = read?.chunks ?? []
+    this.#crc = payloadCrc(this.#chunks)
+    this.#release = read?.release
+  }
+
+  /** Both plans must come from one state of the leader. A learner's plan ends at the commit, so it may be shorter than a voter's. */
+  carriesOut({ prev, starts, below, probe }: AppendPlan): boolean {
+    const own = this.#plan
+    if (comparePositions(prev, own.prev) !== 0 || probe !== own.probe) return false
+    return below === own.below && starts.length === own.starts.length
+  }
+
+  /** A follower that was restarted with an earlier build must get neither configurations nor transactional batches. */
+  isReadableBy(follower: NodeId): boolean {
+    if (hasConfiguration(this.#plan.starts)) return this.#node.knowsLevel(follower, Level.MEMBERSHIP)
+    if (this.#node.knowsLevel(follower, Level.TRANSACTIONS)) return true
+    return !this.#batches.some(hasTransactionalBatch)
+  }
+
+  /** False: the lane did not take it. */
+  sendTo(follower: NodeId): boolean {
+    const onTaken = this.#release && this.close
+    const isQueued = this.#node.send(follower, 'data', this.#chunks, { crc: this.#crc, onTaken })
+    if (isQueued) this.#users++
+    return isQueued
+  }
+
+  /** It goes to nobody else. The memory of its batches is given back once the last connection has taken them. */
+  readonly close = (): void => {
+    if (--this.#users === 0) this.#release?.()
+  }
+}

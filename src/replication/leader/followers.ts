@@ -1,0 +1,110 @@
+// What the leader of a group knows of its followers: who holds what, since when, and who lags.
+
+import type { NodeId, Offset } from '../../base/brand.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
+import type { Raft } from '../../raft/raft.ts'
+import type { StoredLog } from '../../storage/store.ts'
+import type { WireBatch } from '../group/group-codec.ts'
+import type { GroupNode } from '../group/group-node.ts'
+import { FollowerLags, inSyncCountOf } from './in-sync.ts'
+
+export interface FollowersOptions {
+  readonly node: Pick<GroupNode, 'clock' | 'isUp'>
+  readonly stored: Pick<StoredLog, 'durable'>
+  readonly raft: Raft<WireBatch>
+}
+
+export class Followers {
+  readonly #node: FollowersOptions['node']
+  readonly #stored: FollowersOptions['stored']
+  readonly #raft: Raft<WireBatch>
+  #lags: FollowerLags
+
+  constructor({ node, stored, raft }: FollowersOptions) {
+    this.#node = node
+    this.#stored = stored
+    this.#raft = raft
+    this.#lags = new FollowerLags(this.#now())
+  }
+
+  get voterSet(): VoterSet {
+    return this.#raft.voters
+  }
+
+  /** Whether a follower is in neither voter set. */
+  isLearner(node: NodeId): boolean {
+    return !this.#raft.voters.has(node)
+  }
+
+  /** A leadership begins: what was known in an earlier one says nothing. */
+  elected(): void {
+    this.#lags = new FollowerLags(this.#now())
+    for (const node of this.#raft.followers.keys()) if (!this.#node.isUp(node)) this.down(node)
+  }
+
+  /** Before this leader's log grows. */
+  appending(): void {
+    this.#lags.appending(this.#now())
+  }
+
+  acknowledged(node: NodeId, durable: Position): void {
+    this.#lags.acknowledged(node, durable, this.#endFor(node), this.#now())
+  }
+
+  down(node: NodeId): void {
+    this.#lags.down(node)
+  }
+
+  /** Followers that are reachable and not in sync. */
+  lagging(lagMsMax: number): NodeId[] {
+    const lagging: NodeId[] = []
+    for (const [node, { match, suspect }] of this.#raft.followers) {
+      const caughtUp = comparePositions(match, this.#endFor(node)) >= 0
+      if ((caughtUp && !suspect) || !this.#node.isUp(node)) continue
+      const nowMs = this.#now()
+      if (suspect || !this.#lags.inSync(node, { caughtUp, nowMs, lagMsMax })) lagging.push(node)
+    }
+    return lagging
+  }
+
+  /** The follower has acknowledged in this epoch, and held everything at most `lagMsMax` ago. */
+  isCaughtUp(node: NodeId, lagMsMax: number): boolean {
+    const progress = this.#raft.followers.get(node)
+    if (progress === undefined || !progress.answered || progress.suspect) return false
+    const caughtUpMs = this.caughtUpMs(node)
+    return caughtUpMs !== undefined && this.#now() - caughtUpMs <= lagMsMax
+  }
+
+  /** The offset up to which the follower acknowledged in this epoch; undefined if it has not, or is suspect. */
+  acknowledgedEnd(node: NodeId): Offset | undefined {
+    const progress = this.#raft.followers.get(node)
+    return progress?.answered === true && !progress.suspect ? progress.match.offset : undefined
+  }
+
+  /** How many voters hold the position durably, as `inSyncCountOf` counts. The leader is included, suspects are not. */
+  holders(position: Position): number {
+    const { self, followers, voters } = this.#raft
+    return inSyncCountOf(voters, (node) => {
+      const held = node === self ? this.#stored.durable : followers.get(node)?.match
+      return held !== undefined && comparePositions(held, position) >= 0
+    })
+  }
+
+  /** When the follower last held everything, by the monotonic clock; undefined where that is not known. */
+  caughtUpMs(node: NodeId): number | undefined {
+    const progress = this.#raft.followers.get(node)
+    if (progress === undefined || !this.#node.isUp(node)) return undefined
+    const caughtUp = comparePositions(progress.match, this.#endFor(node)) >= 0
+    return caughtUp ? this.#now() : this.#lags.caughtUpMs(node)
+  }
+
+  /** A learner is sent committed entries only. */
+  #endFor(node: NodeId): Position {
+    return this.isLearner(node) ? this.#raft.commit : this.#raft.end
+  }
+
+  #now(): number {
+    return this.#node.clock.monotonicMs()
+  }
+}

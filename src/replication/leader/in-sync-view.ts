@@ -1,0 +1,109 @@
+// Who is in sync, as one node sees it: of the groups that it leads by its own followers, of the others by what their leaders
+// say (`in-sync.ts`). Looks at its own groups twice a second and tells the other nodes what has changed.
+
+import type { LogId, NodeId } from '../../base/brand.ts'
+import type { Timer, Timers } from '../../env/env.ts'
+import type { Reader } from '../../protocol/reader.ts'
+import { Writer } from '../../protocol/writer.ts'
+import { FrameKind } from '../../peers/frame-kinds.ts'
+import type { RaftGroup } from '../group/group.ts'
+import { decodeLagging, encodeLagging, type LaggingByGroup, sameLagging } from './in-sync.ts'
+
+const WATCH_MS = 500
+
+export interface InSyncOptions {
+  readonly nodeId: NodeId
+  readonly timers: Timers
+  readonly groups: ReadonlyMap<LogId, RaftGroup>
+  readonly peers: () => readonly NodeId[]
+  readonly isUp: (node: NodeId) => boolean
+  readonly leaderOf: (id: LogId) => NodeId | undefined
+  readonly send: (to: NodeId, frame: readonly Uint8Array[]) => void
+}
+
+export class InSyncView {
+  readonly #options: InSyncOptions
+  /** By the node that said so. */
+  readonly #laggingAt = new Map<NodeId, LaggingByGroup>()
+  #lagging: LaggingByGroup = new Map()
+  #watching: Timer | undefined
+  #lagMsMax = 30_000
+
+  constructor(options: InSyncOptions) {
+    this.#options = options
+  }
+
+  /** `replica.lag.time.max.ms`. */
+  setLagMax(ms: number): void {
+    this.#lagMsMax = ms
+  }
+
+  inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] {
+    const { nodeId, groups, isUp, leaderOf } = this.#options
+    const group = groups.get(id)
+    const led = group?.raft.role === 'leader' ? group.followers : undefined
+    const leader = led === undefined ? leaderOf(id) : nodeId
+    const lagging =
+      led?.lagging(this.#lagMsMax) ?? (leader === undefined ? undefined : this.#laggingAt.get(leader)?.get(id)) ?? []
+    const isInSync = (node: NodeId): boolean =>
+      (node === nodeId || isUp(node)) && !lagging.includes(node) && led?.isLearner(node) !== true
+    return replicas.every(isInSync) ? replicas : replicas.filter(isInSync)
+  }
+
+  /** The same without the benefit of the doubt; undefined: nobody is known to lead, or the leader has yet to say who lags. */
+  surelyInSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] | undefined {
+    const { nodeId, groups, leaderOf } = this.#options
+    const group = groups.get(id)
+    if (group?.raft.role === 'leader') {
+      return replicas.filter((node) => node === nodeId || group.followers.isCaughtUp(node, this.#lagMsMax))
+    }
+    const leader = leaderOf(id)
+    if (leader === undefined || !this.#laggingAt.has(leader)) return undefined
+    return this.inSync(id, replicas)
+  }
+
+  watch(): void {
+    this.#watching = this.#options.timers.after(WATCH_MS, () => this.watch())
+    this.#broadcastChanges()
+  }
+
+  /** Tells all peers where something has changed; false: nothing has. */
+  #broadcastChanges(): boolean {
+    const { groups, peers } = this.#options
+    const lagging = new Map<LogId, readonly NodeId[]>()
+    for (const group of groups.values()) {
+      if (group.raft.role !== 'leader') continue
+      const nodes = group.followers.lagging(this.#lagMsMax)
+      if (nodes.length > 0) lagging.set(group.id, nodes)
+    }
+    if (sameLagging(lagging, this.#lagging)) return false
+    this.#lagging = lagging
+    for (const node of peers()) this.#say(node)
+    return true
+  }
+
+  /** While it was down it was not among the lagging; it must not take itself for in sync until the next look. */
+  peerUp(peer: NodeId): void {
+    if (!this.#broadcastChanges()) this.#say(peer)
+  }
+
+  peerDown(peer: NodeId): void {
+    this.#laggingAt.delete(peer)
+  }
+
+  /** Throws ProtocolError. */
+  receive(from: NodeId, reader: Reader): void {
+    this.#laggingAt.set(from, decodeLagging(reader))
+  }
+
+  close(): void {
+    this.#watching?.cancel()
+  }
+
+  #say(to: NodeId): void {
+    const writer = new Writer(64)
+    writer.int8(FrameKind.LAGGING)
+    encodeLagging(writer, this.#lagging)
+    this.#options.send(to, writer.finish())
+  }
+}

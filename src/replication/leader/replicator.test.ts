@@ -1,0 +1,420 @@
+// A leader's sending side, message by message: how much is on the way, what comes from the disk, and what was overtaken meanwhile.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { StoreError } from '../../storage/store.ts'
+import { at } from '../testing/fake-log.ts'
+import { LoneGroup } from '../testing/lone-group.ts'
+
+/** What is settled goes on. */
+const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
+
+const MIB = 1 << 20
+const term = asLeaderEpoch
+
+/** Of what went to a follower since the last call: where it begins, and how many records it has. */
+function takeSentTo(group: LoneGroup, to: number): string[] {
+  return group
+    .takeSent()
+    .filter((sent) => sent.to === to)
+    .map(({ message }) => {
+      if (message.kind !== 'append') return message.kind
+      const { prev, batches } = message
+      return `${prev.offset} + ${batches.length}`
+    })
+}
+
+/** Leads, established; a dozen records of 1 MiB each follow, and as many of them as may have left. */
+function withFullWindow(): LoneGroup {
+  const group = new LoneGroup().established()
+  for (let i = 0; i < 12; i++) group.write(MIB)
+  group.group.pump()
+  return group
+}
+
+// How much is on the way
+
+test('a follower has 8 MB on the way at most; what it acknowledges makes room', () => {
+  const group = withFullWindow()
+  const first = ['6 + 1', '7 + 1', '8 + 1', '9 + 1', '10 + 1', '11 + 1', '12 + 1', '13 + 1']
+  assert.deepEqual(takeSentTo(group, 2), first)
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), [])
+  group.ack(2, { durable: at(2, 8), accepted: at(2, 14) })
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['14 + 1', '15 + 1'])
+  group.ack(2, { durable: at(2, 16) })
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['16 + 1', '17 + 1'])
+  group.ack(2)
+  for (let i = 0; i < 12; i++) group.write(MIB)
+  group.group.pump()
+  assert.equal(takeSentTo(group, 2).length, 8)
+})
+
+test('small records go together, in memory, in the turn in which they are asked for', () => {
+  const group = new LoneGroup().established()
+  for (let i = 0; i < 5; i++) group.write()
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['6 + 5'])
+  assert.equal(group.log.reads.length, 0)
+})
+
+const LOST: Readonly<Record<string, (group: LoneGroup) => void>> = {
+  'its connection ended': (group) => {
+    group.goesDown(2)
+    group.comesUp(2)
+  },
+  'its log does not hold what the messages follow on': (group) => {
+    const [prev, end] = [at(2, 12), at(2, 6)]
+    const epochs = [
+      { epoch: term(1), start: asOffset(0) },
+      { epoch: term(2), start: asOffset(6) },
+    ]
+    group.receive(2, { kind: 'mismatch', term: term(2), prev, end, epochs, logStart: asOffset(0) })
+  },
+  'its disk was full, until it is asked again': (group) => {
+    group.receive(2, { kind: 'deferred', term: term(2) })
+    group.tick()
+  },
+  'another led meanwhile': (group) => {
+    group.receive(2, { kind: 'higher-term', term: term(3) })
+    group.lead()
+  },
+}
+for (const [what, happens] of Object.entries(LOST)) {
+  test(`what was on its way to a follower is lost where ${what}`, () => {
+    const group = withFullWindow()
+    group.takeSent()
+    happens(group)
+    group.group.pump()
+    assert.equal(takeSentTo(group, 2).length, 1)
+  })
+}
+
+test('what was on its way when a follower had to begin anew takes no room any more', () => {
+  const group = new LoneGroup().established()
+  const takeSent = () => group.takeSent().filter(({ to }) => to === 2)
+  for (let i = 0; i < 4; i++) group.write(MIB)
+  group.group.pump()
+  group.sync()
+  for (const follower of [2, 3]) group.ack(follower)
+  group.group.pump()
+  takeSent()
+  // Follower 2 was slow to make these durable.
+  for (let i = 0; i < 7; i++) group.write(MIB)
+  group.group.pump()
+  group.sync()
+  group.ack(3)
+  assert.equal(takeSent().filter(({ bytes }) => bytes.length > 0).length, 7)
+  // A compaction that began while the follower was away ends now.
+  group.log.tombstonesRemovedBelow = group.raft.end.offset
+  group.write()
+  group.sync()
+  group.log.tombstonesRemovedBelow = group.raft.end.offset
+  group.write()
+  group.group.pump()
+  const install = takeSent().map(({ message }) => message.kind)
+  assert.deepEqual(install, ['install'])
+  for (let i = 0; i < 20; i++) group.write(MIB)
+  group.sync()
+  // It begins anew before any of the seven is durable there, and takes what comes.
+  const begunBelow = group.log.tombstonesRemovedBelow
+  const sent: number[] = []
+  let held = at(1, 0)
+  for (let rounds = 0; rounds < 50 && held.offset < group.raft.end.offset; rounds++) {
+    group.ack(2, { durable: held, accepted: held, begunBelow })
+    group.group.pump()
+    const messages = takeSent()
+    sent.push(messages.filter(({ bytes }) => bytes.length > 0).length)
+    for (const { message } of messages) {
+      assert.ok(message.kind === 'append')
+      const { prev, starts, batches } = message
+      held = { epoch: starts.at(-1)?.epoch ?? prev.epoch, offset: batches.at(-1)?.nextOffset ?? prev.offset }
+    }
+  }
+  assert.deepEqual(held, group.raft.end)
+  // A whole window, and then another.
+  assert.deepEqual(sent.slice(0, 2), [9, 9])
+})
+
+test('any other message leaves what is on the way where it is', () => {
+  const group = withFullWindow()
+  group.takeSent()
+  group.receive(2, { kind: 'vote-refusal', term: term(2) })
+  group.group.pump()
+  assert.deepEqual(group.takeSent(), [])
+})
+
+test('what the connection does not take is sent once it does', () => {
+  const group = new LoneGroup().established()
+  group.takes = () => false
+  group.write()
+  group.group.pump()
+  group.takes = () => true
+  assert.deepEqual(takeSentTo(group, 2), [])
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['6 + 1'])
+})
+
+// From the disk
+
+/** Leads, established; what is written goes to the disk at once. */
+function onDisk(records: number, voters = 3): LoneGroup {
+  const up = Array.from({ length: voters - 1 }, (_, i) => i + 2)
+  const group = new LoneGroup({ voters, up }).established()
+  for (let i = 0; i < records; i++) group.write()
+  group.log.memoryStart = group.log.end.offset
+  group.goesDown(3)
+  return group
+}
+
+test('a follower that is behind is fed from the disk, read by read', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), [])
+  assert.equal(group.log.reads.length, 1)
+  group.write()
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(takeSentTo(group, 2), ['6 + 3', '9 + 1'])
+})
+
+test('the disk is read for two followers at once at most', async () => {
+  const group = onDisk(3, 5)
+  group.comesUp(3)
+  group.group.pump()
+  assert.equal(group.log.reads.length, 2)
+  group.log.answerRead()
+  await turn()
+  assert.equal(group.log.reads.length, 2)
+})
+
+test('a read that its follower has overtaken is not sent: it goes on from where that is', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.ack(2, { durable: at(2, 8) })
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(takeSentTo(group, 2), [])
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(takeSentTo(group, 2), ['8 + 1'])
+})
+
+test('a read for a follower that has everything by now is not sent', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.ack(2)
+  group.takeTrace()
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(group.takeTrace(), [])
+  group.write()
+  group.group.pump()
+  assert.deepEqual(takeSentTo(group, 2), ['9 + 1'])
+})
+
+test('a read for a connection that ended meanwhile is not sent', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.goesDown(2)
+  group.comesUp(2)
+  group.group.pump()
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(takeSentTo(group, 2), [])
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(takeSentTo(group, 2), ['6 + 3'])
+})
+
+test('a read that ends after the group is not sent', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.group.close()
+  group.takeTrace()
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(group.takeTrace(), [])
+})
+
+test('what was read is read again where the connection did not take it', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.takes = () => false
+  group.log.answerRead()
+  await turn()
+  assert.equal(group.log.reads.length, 0)
+  group.takes = () => true
+  group.group.pump()
+  group.log.answerRead()
+  await turn()
+  assert.deepEqual(takeSentTo(group, 2), ['6 + 3'])
+})
+
+test('a follower whose place went from the disk is installed, whether that shows before the read or in it', async () => {
+  for (const shows of ['before', 'after', 'offset-out-of-range', 'not-local'] as const) {
+    const group = onDisk(3)
+    group.sync()
+    group.group.pump()
+    group.comesUp(3)
+    group.ack(3)
+    assert.deepEqual(group.raft.commit, at(2, 9))
+    void group.group.advanceLogStart(asOffset(8))
+    const fails = shows !== 'before' && shows !== 'after'
+    if (fails) group.log.failRead(new StoreError(shows, 'gone'))
+    else group.log.answerRead()
+    group.takeTrace()
+    await turn()
+    assert.ok(!group.trace.some((line) => line.includes('failed')))
+    if (fails) assert.ok(group.trace.includes('dirty'))
+    group.group.pump()
+    // Whether there is a snapshot takes a look at the disk.
+    await turn()
+    group.group.pump()
+    assert.deepEqual(takeSentTo(group, 2), ['install'])
+  }
+})
+
+test('damage stops a read; it goes on when the damage is healed', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.takeTrace()
+  group.log.failRead(new StoreError('corrupt', 'a wrong CRC'))
+  await turn()
+  assert.deepEqual(group.takeTrace(), [])
+  group.group.healed()
+  group.group.pump()
+  assert.equal(group.log.reads.length, 1)
+})
+
+test('a read that fails for any other reason ends the process', async () => {
+  const group = onDisk(3)
+  group.group.pump()
+  group.takeTrace()
+  group.log.failRead(new Error('broken'))
+  await turn()
+  assert.deepEqual(group.takeTrace(), ['a read of fake failed: Error: broken'])
+})
+
+// What followers share, and what need not be said at once
+
+test('followers at one place share one read, which is given back when both have taken it', () => {
+  const group = new LoneGroup().established()
+  const before = group.log.lent
+  group.write()
+  group.group.pump()
+  const [one, other] = group.takeSent()
+  assert.deepEqual([one?.to, other?.to, group.log.lent], [2, 3, before + 1])
+  one?.onTaken?.()
+  assert.equal(group.log.lent, before + 1)
+  other?.onTaken?.()
+  assert.equal(group.log.lent, before)
+  group.takes = () => false
+  group.write()
+  group.group.pump()
+  assert.equal(group.log.lent, before, 'what no lane took is given back, too')
+})
+
+test('followers at different places, or of which one is asked, get frames of their own', () => {
+  const group = new LoneGroup().established()
+  let taken = 0
+  group.takes = () => taken++ !== 1
+  group.write()
+  group.group.pump()
+  group.takeSent()
+  group.write()
+  group.group.pump()
+  const appends = () =>
+    group.takeSent().map(({ message }) => {
+      assert.ok(message.kind === 'append')
+      return [message.prev.offset, message.batches.length, message.probe]
+    })
+  assert.deepEqual(appends(), [
+    [7, 1, false],
+    [6, 2, false],
+  ])
+  group.goesDown(3)
+  group.comesUp(3)
+  group.write()
+  group.group.pump()
+  assert.deepEqual(appends(), [
+    [8, 1, false],
+    [8, 1, true],
+  ])
+})
+
+/** A record is committed, and no follower has heard so. */
+function withNewCommit(commitMayWait: boolean): LoneGroup {
+  const group = new LoneGroup({ commitMayWait }).established()
+  group.write()
+  group.group.pump()
+  group.sync()
+  group.ack(2)
+  group.takeSent()
+  group.takeTrace()
+  return group
+}
+
+const commitsSent = (group: LoneGroup): number[] =>
+  group.takeSent().flatMap(({ message }) => (message.kind === 'append' ? message.commit.offset : []))
+
+test('a commit is told at once, unless it may wait: then later, or with the next records', () => {
+  const urgent = withNewCommit(false)
+  urgent.group.pump()
+  assert.deepEqual(commitsSent(urgent), [7, 7])
+  const [quiet, busy] = [withNewCommit(true), withNewCommit(true)]
+  quiet.group.pump()
+  assert.deepEqual(quiet.takeTrace(), ['commit waits', 'commit waits'])
+  quiet.group.tellCommit()
+  assert.deepEqual(commitsSent(quiet), [7, 7])
+  busy.write()
+  busy.group.pump()
+  assert.deepEqual(commitsSent(busy), [7, 7])
+  busy.group.tellCommit()
+  assert.deepEqual(commitsSent(busy), [])
+})
+
+test('a commit that waits is not told by a replica that has closed meanwhile', () => {
+  const group = withNewCommit(true)
+  group.group.pump()
+  group.group.close()
+  group.group.tellCommit()
+  assert.deepEqual(commitsSent(group), [])
+})
+
+test('a new epoch, a question and a log start never wait with the commit', () => {
+  const elected = new LoneGroup({ commitMayWait: true })
+  elected.lead()
+  elected.takeSent()
+  elected.group.pump()
+  assert.deepEqual(elected.takeKinds(), ['append to 2', 'append to 3'])
+  const asking = withNewCommit(true)
+  asking.goesDown(3)
+  asking.comesUp(3)
+  asking.group.pump()
+  assert.deepEqual(asking.takeKinds(), ['append to 3'])
+  const trimmed = withNewCommit(true)
+  void trimmed.group.advanceLogStart(asOffset(7))
+  trimmed.group.pump()
+  assert.deepEqual(trimmed.takeKinds(), ['append to 2', 'append to 3'])
+})
+
+test('a follower that has caught up with an older epoch gets the start of the new one at once', () => {
+  const group = new LoneGroup({ commitMayWait: true })
+  group.lead()
+  group.group.pump()
+  const epochs = [{ epoch: term(1), start: asOffset(0) }]
+  const lacks = { prev: at(1, 6), end: at(1, 3), epochs, logStart: asOffset(0) }
+  group.receive(2, { kind: 'mismatch', term: term(2), ...lacks })
+  group.group.pump()
+  group.ack(2, { durable: at(1, 6), accepted: at(1, 6) })
+  group.takeSent()
+  group.group.pump()
+  const [sent] = group.takeSent()
+  assert.ok(sent?.message.kind === 'append')
+  assert.deepEqual([sent.message.starts.length, sent.message.probe], [1, false])
+})

@@ -1,0 +1,309 @@
+// The sending side of one group's leader. It asks the core what each follower needs next, reads the bytes, and keeps a bounded window of
+// them in flight. Live batches come from memory in the same event loop turn; a follower that is behind is fed from disk.
+
+import type { LeaderEpoch, LogId, NodeId, Offset } from '../../base/brand.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { InstallPlan, SendPlan } from '../../raft/events.ts'
+import type { Raft } from '../../raft/raft.ts'
+import type { StoredBytes, StoredLog } from '../../storage/store.ts'
+import { StoreError } from '../../storage/store.ts'
+import { AppendFrame, type AppendPlan } from './append-frame.ts'
+import { FreshBatches } from '../batched/fresh-batches.ts'
+import type { Permit } from '../catch-up/catch-up-throttle.ts'
+import type { GroupCatchUp } from '../group/group-catch-up.ts'
+import type { WireBatch } from '../group/group-codec.ts'
+import type { GroupNode } from '../group/group-node.ts'
+import type { GroupSender } from '../group/group-sender.ts'
+import { OutgoingInstalls } from '../catch-up/outgoing-installs.ts'
+import { SendWindow } from './send-window.ts'
+
+/** The batches of one append have at most this size, but an append has at least one batch. */
+const MESSAGE_BYTES_MAX = 1 << 20
+
+interface Peer {
+  reading: boolean
+  readonly window: SendWindow
+  /** The follower has lost its snapshot and asked for the leader's. */
+  snapshotAsked: boolean
+  /** Called when the throttle gives this follower its turn. */
+  readonly resume: () => void
+}
+
+export interface ReplicatorOptions {
+  readonly node: GroupNode
+  readonly group: LogId
+  readonly stored: StoredLog
+  readonly raft: Raft<WireBatch>
+  readonly sender: GroupSender
+  readonly catchUp: GroupCatchUp
+  /** Schedules `pump` for a later turn. */
+  readonly again: () => void
+  /** Schedules `tellCommit` a little later. Undefined: followers are sent each commit at once. */
+  readonly commitWaits: (() => void) | undefined
+  readonly defer: (to: NodeId) => void
+  readonly snapshotWanted: () => boolean
+}
+
+export class Replicator {
+  readonly #node: GroupNode
+  readonly #group: LogId
+  readonly #stored: StoredLog
+  readonly #raft: Raft<WireBatch>
+  readonly #sender: GroupSender
+  readonly #catchUp: GroupCatchUp
+  readonly #again: () => void
+  readonly #commitWaits: (() => void) | undefined
+  readonly #defer: (to: NodeId) => void
+  readonly #installs: OutgoingInstalls
+  readonly #peers = new Map<NodeId, Peer>()
+  /** Built during the current `pump`, in which the core's log and commit don't change. */
+  readonly #frames: AppendFrame[] = []
+  #fresh: FreshBatches | undefined
+  #promptEpoch: LeaderEpoch | undefined
+
+  constructor(options: ReplicatorOptions) {
+    this.#node = options.node
+    this.#group = options.group
+    this.#stored = options.stored
+    this.#raft = options.raft
+    this.#sender = options.sender
+    this.#catchUp = options.catchUp
+    this.#again = options.again
+    this.#commitWaits = options.commitWaits
+    this.#defer = options.defer
+    this.#installs = new OutgoingInstalls({ ...options, ready: options.again })
+  }
+
+  /** The leader has appended these batches. They are referenced until the next `pump`. */
+  appended(batches: Uint8Array, from: Offset, end: Position): void {
+    if (this.#fresh !== undefined) this.#fresh.add(batches, end)
+    else if (this.#raft.followers.size > 0) this.#fresh = new FreshBatches(batches, from, end)
+  }
+
+  /** There may be something to send. After most acknowledgements that is only the commit, which needs no `pump` if it may wait. */
+  wake(): void {
+    // Only a `pump` frees the fresh batches, even if every follower is down.
+    const commitWaits = this.#fresh === undefined ? this.#commitDelay : undefined
+    if (commitWaits !== undefined && this.#raft.hasSentAllButCommit) commitWaits()
+    else this.#again()
+  }
+
+  pump(): void {
+    this.#pumpAll(this.#commitDelay)
+  }
+
+  /** Until this leader epoch ends, followers hear of each commit at once, because consumers fetch from them. */
+  sendCommitsPromptly(): void {
+    if (this.#promptEpoch === this.#raft.term) return
+    this.#promptEpoch = this.#raft.term
+    this.#again()
+  }
+
+  get #commitDelay(): (() => void) | undefined {
+    return this.#promptEpoch === this.#raft.term ? undefined : this.#commitWaits
+  }
+
+  tellCommit(): void {
+    this.#pumpAll(undefined)
+  }
+
+  #pumpAll(commitWaits: (() => void) | undefined): void {
+    for (const node of this.#raft.followers.keys()) this.#pumpTo(node, commitWaits)
+    this.#fresh = undefined
+    this.#closeFrames()
+  }
+
+  acknowledged(node: NodeId, durable: Position): void {
+    const throttledBytes = this.#peers.get(node)?.window.acknowledge(durable) ?? 0
+    if (throttledBytes > 0) this.#catchUp.acknowledged(node, throttledBytes)
+  }
+
+  /** Whatever is in flight to the node is lost. */
+  forget(node: NodeId): void {
+    this.#peers.get(node)?.window.clear()
+    this.#peers.delete(node)
+    this.#installs.forget(node)
+  }
+
+  forgetAll(): void {
+    for (const peer of this.#peers.values()) peer.window.clear()
+    this.#fresh = undefined
+    this.#peers.clear()
+    this.#installs.forgetAll()
+  }
+
+  /** The follower lost its snapshot: it gets this replica's, and keeps its log. */
+  sendSnapshot(node: NodeId): void {
+    this.#peer(node).snapshotAsked = true
+    this.#again()
+  }
+
+  #pumpTo(node: NodeId, commitWaits: (() => void) | undefined): void {
+    const peer = this.#peer(node)
+    if (peer.snapshotAsked) {
+      const plan = this.#startPlan
+      // A follower whose build can't read the install asks again.
+      if (this.#installs.isReadable(node, plan) && !this.#installs.send(node, plan)) return
+      peer.snapshotAsked = false
+    }
+    while (!peer.reading && !peer.window.isFull) {
+      const plan = this.#next(node)
+      if (plan === undefined) return
+      if (plan.kind === 'install') {
+        if (!this.#sendInstall(node, plan)) return
+      } else if (commitWaits !== undefined && this.#isCommitAlone(node, plan)) {
+        return commitWaits()
+      } else if (!this.#throttleAndSend(node, peer, plan)) {
+        return
+      }
+    }
+  }
+
+  #isCommitAlone(node: NodeId, { from, below, starts, probe }: AppendPlan): boolean {
+    if (from < below || starts.length > 0 || probe) return false
+    return this.#raft.followers.get(node)?.logStartSent === this.#raft.appendFields.logStart
+  }
+
+  /** False: stop pumping for now. */
+  #throttleAndSend(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
+    const sides = plan.from < plan.below ? this.#catchUp.throttleOf(node, plan.from) : undefined
+    if (sides === undefined) {
+      return !this.#sendBatched(node, peer, plan) && this.#readAndSend(node, peer, plan, undefined)
+    }
+    const permit = this.#node.throttle.acquire(node, sides, peer.resume)
+    return permit !== undefined && this.#readAndSend(node, peer, plan, permit)
+  }
+
+  /** Sends this turn's batches, or the commit alone. True: they are sent, and nothing is left for this follower. */
+  #sendBatched(node: NodeId, peer: Peer, plan: AppendPlan): boolean {
+    const fresh = this.#fresh?.carryOut(plan) === true ? this.#fresh : undefined
+    if (fresh === undefined && plan.from < plan.below) return false
+    const run = fresh ?? { from: plan.from, chunks: [], bytes: 0 }
+    if (!this.#sender.batchAppend(node, plan, this.#raft.appendFields, run)) return false
+    this.#raft.sent(node, fresh?.end ?? plan.prev)
+    if (fresh !== undefined) peer.window.add(fresh.end, fresh.bytes, undefined)
+    return true
+  }
+
+  #readAndSend(node: NodeId, peer: Peer, plan: AppendPlan, permit: Permit | undefined): boolean {
+    const made = this.#frames.find((frame) => frame.carriesOut(plan))
+    if (made !== undefined) return this.#sendAppend(node, made, permit)
+    const { from, below } = plan
+    if (from === below) return this.#sendAppend(node, this.#frameOf(plan, undefined), permit)
+    const maxBytes = permit?.maxBytes ?? MESSAGE_BYTES_MAX
+    const read = () => this.#stored.read({ from, below, maxBytes })
+    let bytes: StoredBytes | Promise<StoredBytes>
+    try {
+      // A read from disk waits for its turn.
+      bytes =
+        from >= this.#stored.memoryStart
+          ? read()
+          : this.#node.diskReads.run(this.#raft.end.offset - from, async () => read())
+    } catch (error) {
+      this.#readFailed(peer, permit, error)
+      return false
+    }
+    if (!(bytes instanceof Promise)) {
+      return this.#sendAppend(node, this.#frameOf(plan, bytes), permit)
+    }
+    peer.reading = true
+    const sent = bytes.then((found) => this.#readDone(node, peer, { plan, permit }, found))
+    sent.catch((error: unknown) => this.#readFailed(peer, permit, error))
+    return false
+  }
+
+  #readDone(
+    node: NodeId,
+    peer: Peer,
+    { plan, permit }: { readonly plan: AppendPlan; readonly permit: Permit | undefined },
+    bytes: StoredBytes,
+  ): void {
+    peer.reading = false
+    if (this.#peers.get(node) !== peer) return permit?.release()
+    // Compaction may have removed tombstones during the read, and then the plan is another (law R10).
+    const now = this.#next(node)
+    const same = now?.kind === 'append' && comparePositions(now.prev, plan.prev) === 0
+    if (!same) permit?.release()
+    const frame = same ? this.#frameOf({ ...plan, probe: now.probe }, bytes) : undefined
+    if (frame === undefined || this.#sendAppend(node, frame, permit)) {
+      this.#pumpTo(node, this.#commitDelay)
+    }
+    this.#closeFrames()
+  }
+
+  /** A log that is closing needs no handling here, and storage reports damage itself. */
+  #readFailed(peer: Peer, permit: Permit | undefined, error: unknown): void {
+    peer.reading = false
+    permit?.release()
+    if (!(error instanceof StoreError)) this.#node.failed(`a read of ${this.#group}`, error)
+    // The local start has passed the follower during the read, so the core will plan an install.
+    if (error.code === 'offset-out-of-range' || error.code === 'not-local') this.#again()
+  }
+
+  /** Other followers may share the frame until this `pump` ends. */
+  #frameOf(plan: AppendPlan, read: StoredBytes | undefined): AppendFrame {
+    const of = { node: this.#node, group: this.#group, raft: this.#raft }
+    const frame = new AppendFrame(of, plan, read)
+    this.#frames.push(frame)
+    return frame
+  }
+
+  #closeFrames(): void {
+    while (this.#frames.length > 0) this.#frames.pop()?.close()
+  }
+
+  #sendAppend(node: NodeId, frame: AppendFrame, permit: Permit | undefined): boolean {
+    const isReadable = frame.isReadableBy(node)
+    if (!isReadable || !frame.sendTo(node)) {
+      permit?.release()
+      if (!isReadable) this.#defer(node)
+      return false
+    }
+    const { upTo, bytes } = frame
+    this.#raft.sent(node, upTo)
+    permit?.sent(bytes)
+    if (bytes > 0) this.#peer(node).window.add(upTo, bytes, permit)
+    return true
+  }
+
+  #sendInstall(node: NodeId, plan: InstallPlan): boolean {
+    if (!this.#installs.isReadable(node, plan)) {
+      this.#defer(node)
+      return false
+    }
+    if (!this.#installs.send(node, plan)) return false
+    const epoch = plan.epochs.at(-1)?.epoch ?? this.#raft.term
+    this.#raft.sent(node, { epoch, offset: plan.begin })
+    // A follower that resets its log never acknowledges what was in flight.
+    this.#peer(node).window.clear()
+    return true
+  }
+
+  #next(node: NodeId): SendPlan | undefined {
+    const local = this.#catchUp.bytesFor(node)
+    return local === undefined ? undefined : this.#raft.nextFor(node, local)
+  }
+
+  get #startPlan(): InstallPlan {
+    return this.#raft.startPlan(this.#stored)
+  }
+
+  #peer(node: NodeId): Peer {
+    return this.#peers.get(node) ?? this.#addPeer(node)
+  }
+
+  #addPeer(node: NodeId): Peer {
+    const peer: Peer = {
+      reading: false,
+      window: new SendWindow(),
+      snapshotAsked: false,
+      resume: () => {
+        if (this.#peers.get(node) !== peer) return
+        this.#pumpTo(node, this.#commitDelay)
+        this.#closeFrames()
+      },
+    }
+    this.#peers.set(node, peer)
+    return peer
+  }
+}

@@ -1,0 +1,54 @@
+// The appends that were sent to one follower and are not durable there yet, oldest first.
+
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { Permit } from '../catch-up/catch-up-throttle.ts'
+
+const WINDOW_BYTES_MAX = 8 << 20
+
+interface InFlight {
+  readonly upTo: Position
+  readonly bytes: number
+  readonly permit: Permit | undefined
+  next: InFlight | undefined
+}
+
+export class SendWindow {
+  #oldest: InFlight | undefined
+  #newest: InFlight | undefined
+  #bytes = 0
+
+  get isFull(): boolean {
+    return this.#bytes >= WINDOW_BYTES_MAX
+  }
+
+  add(upTo: Position, bytes: number, permit: Permit | undefined): void {
+    const sent: InFlight = { upTo, bytes, permit, next: undefined }
+    if (this.#newest === undefined) this.#oldest = sent
+    else this.#newest.next = sent
+    this.#newest = sent
+    this.#bytes += bytes
+  }
+
+  /** Returns how many of the acknowledged bytes were throttled. */
+  acknowledge(durable: Position): number {
+    let throttledBytes = 0
+    while (this.#oldest !== undefined && comparePositions(this.#oldest.upTo, durable) <= 0) {
+      if (this.#oldest.permit !== undefined) throttledBytes += this.#oldest.bytes
+      this.#remove(this.#oldest)
+    }
+    return throttledBytes
+  }
+
+  clear(): void {
+    while (this.#oldest !== undefined) this.#remove(this.#oldest)
+  }
+
+  #remove(oldest: InFlight): void {
+    this.#oldest = oldest.next
+    if (oldest.next === undefined) this.#newest = undefined
+    // A removed entry in the old generation would keep all its successors alive.
+    oldest.next = undefined
+    this.#bytes -= oldest.bytes
+    oldest.permit?.release()
+  }
+}

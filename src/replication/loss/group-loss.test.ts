@@ -1,0 +1,43 @@
+// One replica is told that what it forgot is accepted as lost (decision 0023): what it does, and whether it says that it is whole.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
+import { LoneGroup } from '../testing/lone-group.ts'
+
+const ERA = asLeaderEpoch(1_000_000)
+
+test('a suspect is whole from then on, and stands for election in the new era', () => {
+  const lone = new LoneGroup({ suspect: true })
+  assert.equal(lone.group.acceptLoss(ERA), true)
+  assert.equal(lone.group.lossState.suspect, false)
+  lone.sync()
+  assert.equal(lone.lead().raft.term, ERA + 1)
+})
+
+test('one that is whole has nothing to accept: somebody else was there before', () => {
+  const { group } = new LoneGroup()
+  assert.equal(group.acceptLoss(ERA), false)
+  assert.equal(group.raft.term, 1)
+})
+
+test('R10: one whose log is not complete lets go of it, and has to be told once more', () => {
+  const lone = new LoneGroup({ suspect: true, end: 6 })
+  lone.log.tombstonesRemovedBelow = asOffset(7)
+  assert.equal(lone.group.acceptLoss(ERA), false)
+  assert.deepEqual([lone.raft.suspect, lone.raft.end.offset], [true, 0])
+  lone.sync()
+  assert.equal(lone.group.acceptLoss(asLeaderEpoch(2 * ERA)), true)
+})
+
+test('the given voters replace the old ones, and an empty list leaves this replica as the sole voter', () => {
+  for (const [nodes, expected] of [
+    [[1, 4], '1,4'],
+    [[], '1'],
+  ] as const) {
+    const { group } = new LoneGroup()
+    const voters = nodes.map((node) => ({ nodeId: asNodeId(node), directoryId: `d${node}` }))
+    assert.equal(group.acceptLoss(ERA, voters), true)
+    assert.equal(String(group.raft.voters), expected)
+  }
+})

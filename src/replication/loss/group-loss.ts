@@ -1,0 +1,32 @@
+// One replica's part when an operator accepts data loss (law R5): what it reports, and the events that its Raft core is given.
+
+import type { LeaderEpoch } from '../../base/brand.ts'
+import type { Voter } from '../../base/voter.ts'
+import { VoterSet } from '../../base/voter-set.ts'
+import { eventsOfLoss, lossStateOf } from '../../raft/accepted-loss.ts'
+import type { RaftEvent } from '../../raft/events.ts'
+import type { RaftGroup } from '../group/group.ts'
+import type { WireBatch } from '../group/group-codec.ts'
+import type { GroupNode } from '../group/group-node.ts'
+import type { ReplicaReport } from './loss-verdicts.ts'
+
+type Replica = Pick<RaftGroup, 'raft' | 'stored'>
+
+export function lossReportOf({ raft, stored }: Replica): ReplicaReport {
+  const state = lossStateOf(raft, stored)
+  const sets = stored.epochs.entries.at(-1)?.voters?.sets
+  return sets === undefined ? state : { ...state, sets }
+}
+
+/** An empty `voters` makes this replica the sole voter. */
+export function acceptanceEvents(
+  { raft, stored }: Replica,
+  { nodeId, store, clock }: GroupNode,
+  term: LeaderEpoch,
+  voters: readonly Voter[] | undefined,
+): readonly RaftEvent<WireBatch>[] {
+  const alone = [{ nodeId, directoryId: store.directoryId }]
+  const configured = voters && { voters: new VoterSet(voters.length > 0 ? voters : alone) }
+  const events = eventsOfLoss(raft, stored, { term, nowMs: clock.monotonicMs(), ...configured })
+  return events as readonly RaftEvent<WireBatch>[]
+}

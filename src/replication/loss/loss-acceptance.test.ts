@@ -1,0 +1,215 @@
+// An operator accepts loss, over several nodes (decision 0023): what is asked, who is told, and that two who do it at once make no
+// more replicas whole than one.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset, type NodeId, type Offset } from '../../base/brand.ts'
+import { Prng } from '../../env/sim/prng.ts'
+import { CallError, type CallHandler } from '../../peers/rpc.ts'
+import type { RaftGroup } from '../group/group.ts'
+import { LossAcceptance } from './loss-acceptance.ts'
+import { CallMethod } from '../../peers/methods.ts'
+
+const GROUP = asLogId('g')
+const IDS = [1, 2, 3, 4, 5].map(asNodeId)
+const GROUPS = new Map([[GROUP, IDS]])
+/** Of a slow disk: what was ordered is answered after it. */
+const WRITE_MS = 3_000
+
+/**
+ * Nodes whose calls wait, each for as long as chance has it. Node 1 holds ten records, the others lost theirs; `late`: something still
+ * comes to them, so that no two who ask judge alike, and some calls fail.
+ */
+class Nodes {
+  readonly suspects = new Set<NodeId>(IDS.slice(1))
+  readonly silent = new Set<NodeId>()
+  /** These answer what nobody understands. */
+  readonly garbled = new Set<NodeId>()
+  /** Their replicas can't be taken for whole just now. */
+  readonly busy = new Set<NodeId>()
+  /** These wait with new disks. */
+  readonly newDisks = new Set<NodeId>()
+  /** Until then nothing becomes durable. */
+  disks = Promise.resolve()
+  /** The longest that somebody waited for a silent node. */
+  waitedMs = 0
+  late = false
+  /** Tells them all: a process that begins anew has forgotten what it was asked. */
+  readonly acceptances = new Map<NodeId, LossAcceptance>()
+  readonly #handlers = new Map<string, CallHandler>()
+  readonly #chance: Prng
+
+  constructor(seed = 1) {
+    this.#chance = new Prng(`losses ${seed}`)
+    for (const id of IDS) this.start(id)
+  }
+
+  start(id: NodeId): void {
+    const group = {
+      lossState: () => ({
+        term: asLeaderEpoch(3),
+        suspect: this.suspects.has(id),
+        led: false,
+        torso: false,
+        end: { epoch: asLeaderEpoch(3), offset: this.#endOf(id) },
+      }),
+      acceptLoss: () => !this.busy.has(id) && this.suspects.delete(id),
+    }
+    const { newDisks } = this
+    const formation = {
+      get lacksMajority() {
+        return newDisks.has(id)
+      },
+      acceptLoss: () => void newDisks.delete(id),
+    }
+    const acceptance = new LossAcceptance({
+      nodeId: id,
+      nodes: IDS,
+      random: this.#chance,
+      calls: {
+        handle: (method, handler) => this.#handlers.set(`${id} ${method}`, handler),
+        call: (to, method, body, withinMs) => this.#call({ from: id, to, method, withinMs }, body),
+      },
+      groupOf: () =>
+        ({
+          get lossState() {
+            return group.lossState()
+          },
+          acceptLoss: group.acceptLoss,
+        }) as unknown as RaftGroup,
+      flush: () => this.disks.then(() => this.#wait()),
+      formation,
+    })
+    this.acceptances.set(id, acceptance)
+  }
+
+  #endOf(id: NodeId): Offset {
+    if (id === 1) return asOffset(10)
+    return asOffset(this.late ? this.#chance.below(10) : 0)
+  }
+
+  async #wait(): Promise<void> {
+    for (let turns = this.#chance.below(12); turns > 0; turns--) await Promise.resolve()
+  }
+
+  async #call(
+    { from, to, method, withinMs }: Record<'from' | 'to', NodeId> & Record<'method' | 'withinMs', number>,
+    body: Uint8Array,
+  ): Promise<Uint8Array> {
+    await this.#wait()
+    if (from === to) throw new CallError('no node is connected with itself')
+    if (this.silent.has(to)) this.waitedMs = Math.max(this.waitedMs, withinMs)
+    if (this.silent.has(to) || (this.late && this.#chance.chance(0.1))) throw new CallError('silent')
+    const answer = await this.#handlers.get(`${to} ${method}`)!(from, body)
+    await this.#wait()
+    if (method === CallMethod.ACCEPT_LOSS && withinMs < WRITE_MS) throw new CallError('too late')
+    return this.garbled.has(to) ? new Uint8Array(1) : answer
+  }
+}
+
+test('a majority votes afterwards, and none more', async () => {
+  const nodes = new Nodes()
+  const verdicts = await nodes.acceptances.get(IDS[0]!)!.accept(GROUPS)
+  assert.deepEqual(verdicts.get(GROUP), { kind: 'lost', clear: [2, 3], term: 1_000_000 })
+  assert.deepEqual([...nodes.suspects], [4, 5])
+  const again = await nodes.acceptances.get(IDS[3]!)!.accept(GROUPS)
+  assert.equal(again.get(GROUP)?.kind, 'electable')
+  assert.deepEqual([...nodes.suspects], [4, 5])
+})
+
+test('by whomever it is accepted at once, and whatever they hear of each other: never more than a majority', async () => {
+  let refused = 0
+  for (let seed = 0; seed < 500; seed++) {
+    const nodes = new Nodes(seed)
+    nodes.late = true
+    const accepts = IDS.slice(0, 3).map(async (id, i) => {
+      for (let turns = i * (seed % 20); turns > 0; turns--) await Promise.resolve()
+      return nodes.acceptances.get(id)!.accept(GROUPS)
+    })
+    const restarts = [3, 4].map(async (i) => {
+      for (let turns = (seed * i) % 60; turns > 0; turns--) await Promise.resolve()
+      nodes.start(IDS[i]!)
+    })
+    await Promise.all(restarts)
+    for (const verdicts of await Promise.all(accepts)) {
+      if (verdicts.get(GROUP)?.kind !== 'lost') refused++
+    }
+    assert.ok(nodes.suspects.size >= 2, `seed ${seed}: only ${[...nodes.suspects].join()} left`)
+  }
+  assert.ok(refused > 0)
+})
+
+test('a silent voter keeps it from being accepted, and is not waited for long', async () => {
+  const nodes = new Nodes()
+  nodes.silent.add(IDS[4]!)
+  const one = nodes.acceptances.get(IDS[0]!)!
+  const verdict = (await one.accept(GROUPS)).get(GROUP)
+  assert.deepEqual(verdict, { kind: 'unheard', nodes: [5], enough: false })
+  assert.deepEqual((await one.look(GROUPS)).silent, [5])
+  assert.equal(nodes.suspects.size, 4)
+  assert.equal(nodes.waitedMs, 1_000)
+})
+
+test('where a replica can not be taken for whole it is unsure, and accepted the next time', async () => {
+  const nodes = new Nodes()
+  const one = nodes.acceptances.get(IDS[0]!)!
+  nodes.busy.add(IDS[2]!)
+  assert.deepEqual((await one.accept(GROUPS)).get(GROUP), { kind: 'unsure' })
+  nodes.busy.clear()
+  const { clear } = { clear: [], ...(await one.accept(GROUPS)).get(GROUP) }
+  assert.deepEqual([clear, [...nodes.suspects]], [[3], [4, 5]])
+})
+
+test('nobody hears that it is accepted before that is durable', async () => {
+  const nodes = new Nodes()
+  const disks = Promise.withResolvers<void>()
+  nodes.disks = disks.promise
+  let isAccepted = false
+  const accepted = nodes.acceptances
+    .get(IDS[0]!)!
+    .accept(GROUPS)
+    .then(() => (isAccepted = true))
+  await new Promise((resolve) => setImmediate(resolve))
+  assert.deepEqual([[...nodes.suspects], isAccepted], [[4, 5], false])
+  disks.resolve()
+  await accepted
+})
+
+test('a node that began anew, and forgot what was accepted before, can accept all the same', async () => {
+  const nodes = new Nodes()
+  for (let i = 0; i < 3; i++) await nodes.acceptances.get(IDS[1]!)!.accept(GROUPS)
+  nodes.start(IDS[0]!)
+  for (const id of IDS.slice(1)) nodes.suspects.add(id)
+  const verdicts = await nodes.acceptances.get(IDS[0]!)!.accept(GROUPS)
+  assert.equal(verdicts.get(GROUP)?.kind, 'lost')
+})
+
+test('of a group that only some nodes have, a majority of those votes afterwards', async () => {
+  const nodes = new Nodes()
+  const some = new Map([[GROUP, [1, 4, 5].map(asNodeId)]])
+  const verdicts = await nodes.acceptances.get(IDS[1]!)!.accept(some)
+  assert.deepEqual(verdicts.get(GROUP), { kind: 'lost', clear: [4], term: 1_000_000 })
+  assert.deepEqual([...nodes.suspects], [2, 3, 5])
+})
+
+test('new disks that nobody can vouch for are shown, and told one by one that this is accepted', async () => {
+  const nodes = new Nodes()
+  const one = nodes.acceptances.get(IDS[0]!)!
+  for (const id of [3, 4, 5].map(asNodeId)) nodes.newDisks.add(id)
+  assert.deepEqual((await one.look(GROUPS)).newDisks, [3, 4, 5])
+  nodes.silent.add(IDS[4]!)
+  const told = [await one.acceptNewDisk(IDS[4]!), await one.acceptNewDisk(IDS[3]!)]
+  assert.deepEqual(
+    [told, [...nodes.newDisks]],
+    [
+      [false, true],
+      [3, 5],
+    ],
+  )
+})
+
+test('an answer that nobody understands is not taken for silence', async () => {
+  const nodes = new Nodes()
+  nodes.garbled.add(IDS[4]!)
+  await assert.rejects(nodes.acceptances.get(IDS[0]!)!.look(GROUPS), SyntaxError)
+})

@@ -1,0 +1,75 @@
+// Which voters count when an operator accepts loss in a group whose voters may have changed (law R5, decision 0047). The replicas' logs
+// decide, since the metadata may be behind them.
+
+import type { LeaderEpoch, NodeId } from '../../base/brand.ts'
+import { nextEra } from '../../base/era.ts'
+import { comparePositions } from '../../base/position.ts'
+import type { Voter } from '../../base/voter.ts'
+import { judgeLoss, type ReplicaState, type Verdict } from '../../raft/accepted-loss.ts'
+
+export interface ReplicaReport extends ReplicaState {
+  /** The sets of the configuration that its log ends with; absent while those are the initial voters. */
+  readonly sets?: readonly (readonly NodeId[])[]
+}
+
+/** What the metadata knows of a group. */
+export interface KnownVoters {
+  readonly initial: readonly NodeId[]
+  /** The last recorded configuration; undefined before the first. */
+  readonly recorded: { readonly epoch: LeaderEpoch; readonly voters: readonly Voter[] } | undefined
+  /** The nodes that may be voters. */
+  readonly holders: readonly NodeId[]
+}
+
+export type GroupVerdict =
+  | Verdict
+  /** The longest log ends in a joint epoch, for which accepting loss is not proven safe. */
+  | { readonly kind: 'joint'; readonly sets: readonly (readonly NodeId[])[] }
+
+export interface Judgement {
+  readonly verdict: GroupVerdict
+  /** The replicas that the verdict is about; undefined: it did not answer. */
+  readonly replicas: ReadonlyMap<NodeId, ReplicaReport | undefined>
+  /**
+   * The replica with the longest log could not campaign with the configuration that it has, so it begins an epoch with these voters.
+   * Empty: with itself alone.
+   */
+  readonly reconfigure?: { readonly node: NodeId; readonly voters: readonly Voter[] }
+}
+
+/** `states`: of every node that was asked. */
+export function judgeGroup(
+  states: ReadonlyMap<NodeId, ReplicaReport | undefined>,
+  { initial, recorded, holders }: KnownVoters,
+): Judgement {
+  const heard = [...states].flatMap(([node, state]) => (state ? [{ node, ...state }] : []))
+  const longestFirst = heard.toSorted((a, b) => comparePositions(b.end, a.end))
+  const isOutdated = recorded !== undefined && (longestFirst[0]?.end.epoch ?? -1) < recorded.epoch
+  const sets = isOutdated ? [recorded.voters.map(({ nodeId }) => nodeId)] : (longestFirst[0]?.sets ?? [initial])
+  const statesOf = (nodes: readonly NodeId[]) => new Map(nodes.map((id) => [id, states.get(id)]))
+  const voters = sets.flat()
+  const replicas = statesOf([...voters, ...holders])
+  const verdicts = sets.map((set) => judgeLoss(statesOf(set)))
+  const verdict = verdicts.find(({ kind }) => kind !== 'electable') ?? verdicts[0]!
+  if (heard.some(({ led }) => led)) return { replicas, verdict: { kind: 'led' } }
+  if (verdict.kind !== 'lost') return { replicas, verdict }
+  if (sets.length > 1) return { replicas, verdict: { kind: 'joint', sets } }
+  const unheard = holders.filter((node) => states.get(node) === undefined)
+  if (unheard.length > 0) {
+    return { replicas, verdict: { kind: 'unheard', nodes: unheard, enough: false } }
+  }
+  const highest = heard.reduce((most, { term }) => (term > most ? term : most), heard[0]!.term)
+  const lost = { ...verdict, term: nextEra(highest) }
+  const longest = longestFirst[0]!
+  const best = longestFirst.find(({ node }) => voters.includes(node))!
+  if (comparePositions(longest.end, best.end) > 0) {
+    // A learner holds committed records that no voter has any more.
+    const { node } = longest
+    return { replicas, verdict: { ...lost, clear: [node] }, reconfigure: { node, voters: [] } }
+  }
+  if (!isOutdated) return { replicas, verdict: lost }
+  const isLongest = ({ end }: ReplicaState): boolean => comparePositions(end, best.end) === 0
+  const node = lost.clear.find((id) => isLongest(states.get(id)!)) ?? best.node
+  const clear = [...new Set([...lost.clear, node])]
+  return { replicas, verdict: { ...lost, clear }, reconfigure: { node, voters: recorded.voters } }
+}

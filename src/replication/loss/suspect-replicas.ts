@@ -1,0 +1,59 @@
+// Replicas of this node that forgot what they had promised (law R5), as its data directory tells: whether others can vouch for them.
+
+import { comparePositions } from '../../base/position.ts'
+import { VoterSet } from '../../base/voter-set.ts'
+import type { JournalDamage, Store, StoredLog } from '../../storage/store.ts'
+import { decodeDescriptor } from '../group/descriptor.ts'
+
+/** Two others must vouch for what a replica forgot. */
+const VOTERS_MIN = 3
+
+/** Why the node can't begin anew; undefined: it can. */
+export function damageRefusal({ logs }: JournalDamage, nodesOfCluster: number): string | undefined {
+  if (nodesOfCluster < VOTERS_MIN) {
+    return nodesOfCluster === 1
+      ? 'a single node has no replica to recover its data from. Restore the ' +
+          'directory from a copy; `chronik dump` shows what is still readable'
+      : 'in a two-node cluster a node cannot recover its data from the other node, which may lack ' +
+          'records that this one acknowledged. Restore the directory from a copy'
+  }
+  const alone = logs.filter(({ descriptor, voters }) => sizeOf(voters ?? initialVoters(descriptor)) === 1)
+  if (alone.length === 0) return undefined
+  const only = [...new Set(alone.map(({ directory }) => directory.replace(/\.\d+$/, '')))]
+  const named = only.slice(0, 5)
+  const more = only.length > named.length ? ` and ${only.length - named.length} more` : ''
+  return (
+    `this node has the only replica of ${named.join(', ')}${more}, so the data ` +
+    'cannot be recovered from other nodes. Restore the directory from a copy'
+  )
+}
+
+/** Undefined for a replica of a single node from before descriptors. */
+function initialVoters(descriptor: Uint8Array): VoterSet | undefined {
+  const initial = decodeDescriptor(descriptor)
+  return initial && new VoterSet(initial.voters)
+}
+
+/** The configuration that the stored log ends with; undefined as for `initialVoters`. */
+export const votersOf = ({ descriptor, epochs }: StoredLog): VoterSet | undefined =>
+  epochs.entries.at(-1)?.voters ?? initialVoters(descriptor)
+
+/** Of the larger set. */
+const sizeOf = (voters: VoterSet | undefined): number =>
+  Math.max(1, ...(voters?.sets.map(({ length }) => length) ?? []))
+
+export function suspectsIn(store: Pick<Store, 'logs'>): readonly StoredLog[] {
+  return [...store.logs()].filter(({ hardState }) => hardState.suspect)
+}
+
+/** But for replicas that stay suspects, since their groups are too small to heal them. */
+export function isWhole(store: Pick<Store, 'logs' | 'suspect'>): boolean {
+  return !store.suspect && suspectsIn(store).every(isOfFew)
+}
+
+/** Nobody can vouch for what such a replica has promised: it stays a suspect. */
+export const isOfFew = (log: StoredLog): boolean => !isBehind(log) && sizeOf(votersOf(log)) < VOTERS_MIN
+
+/** A log below its floor shows an outdated configuration. */
+const isBehind = ({ end, hardState: { floor } }: StoredLog): boolean =>
+  floor !== undefined && comparePositions(end, floor) < 0

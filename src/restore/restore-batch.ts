@@ -1,0 +1,167 @@
+// Some topics that are filled at the same time: read, sent to their leaders, checked, and given free one by one.
+
+import type { OpenBackup } from '../backup/open-backup.ts'
+import { placeKey } from '../client/consumer/fetch-session.ts'
+import type { Cluster } from '../client/cluster.ts'
+import { findOffsets } from '../client/partition-offsets.ts'
+import { retrying } from '../client/retrying.ts'
+import { Limiter } from '../env/limiter.ts'
+import type { ChosenTopic } from './chosen-topics.ts'
+import { FilledPartition } from './partition-restore.ts'
+import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-topic.ts'
+import type { GroupPositions } from './group-positions.ts'
+import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
+import { isOfOneItem, type RestoreFailure, TopicNotRestored } from './restore-failures.ts'
+import { sideBySide } from './side-by-side.ts'
+import { RestoreSender } from './restore-sender.ts'
+import { levelProblems, transactionsIn, wideTimestampsIn } from './required-level.ts'
+
+const FINISHED_AT_ONCE = 32
+
+export interface RoundOptions extends PieceReaderOptions {
+  readonly cluster: Cluster
+  readonly positions: GroupPositions
+  /** The cluster's feature level. */
+  readonly level: number
+  /** So many bytes of the backup are in the cluster. */
+  onBytes(bytes: number): void
+  onTopic(aborted: readonly AbortedAtRestore[]): void
+  /** The topic stays as it is, still closed to clients. */
+  onFailure(failure: RestoreFailure): void
+  onDelay(reason: string): void
+}
+
+interface TopicOfRound extends FilledTopic {
+  /** Those that miss something. */
+  left: number
+}
+
+export class FilledRound {
+  readonly #options: RoundOptions
+  readonly #topics = new Map<string, TopicOfRound>()
+  readonly #full = new Set<FilledPartition>()
+  readonly #reader: PieceReader
+  readonly #sender: RestoreSender
+  readonly #finishing = new Limiter(FINISHED_AT_ONCE)
+  readonly #over = Promise.withResolvers<void>()
+  /** Neither complete nor failed. */
+  readonly #unfinished = new Set<string>()
+
+  constructor(options: RoundOptions) {
+    this.#options = options
+    this.#reader = new PieceReader(options)
+    this.#sender = new RestoreSender({
+      cluster: options.cluster,
+      release: (bytes) => {
+        options.onBytes(bytes)
+        this.#reader.release(bytes)
+      },
+      full: (partition) => this.#isFull(partition),
+      delayed: ({ message }) => options.onDelay(message),
+      failed: (error, partition) => this.#fail(partition?.topic, error),
+    })
+    // Who runs it may not wait for it yet.
+    this.#over.promise.catch(() => undefined)
+  }
+
+  /** `begun`: an earlier run may have filled part of them. Throws what concerns all topics, and what `end` was given. */
+  async run(
+    topics: readonly ChosenTopic[],
+    begun: ReadonlySet<ChosenTopic>,
+    backup: Pick<OpenBackup, 'pieces'>,
+  ): Promise<void> {
+    const pieces = await backup.pieces(new Set(topics.map(({ formerId }) => formerId)))
+    for (const { name, formerId, partitions: count } of topics) {
+      const partitions = Array.from({ length: count }, (_, partition) => {
+        const place = placeKey({ topicId: formerId, partition })
+        return new FilledPartition({ topic: name, partition }, pieces.get(place), this.#options.level)
+      })
+      this.#topics.set(name, { name, formerId, partitions, left: count })
+    }
+    for (const { name } of topics) this.#unfinished.add(name)
+    const all = [...this.#topics.values()].flatMap(({ partitions }) => partitions)
+    try {
+      const { cluster } = this.#options
+      await retrying(cluster, { timeoutMs: cluster.requestTimeoutMs }, () =>
+        cluster.refresh(topics.map(({ name }) => name)),
+      )
+      const resumed = topics.filter((topic) => begun.has(topic))
+      await sideBySide(resumed, ({ name }) =>
+        this.#findEnds(this.#topics.get(name)!.partitions).catch((error: unknown) => {
+          if (!isOfOneItem(error)) throw error
+          this.#fail(name, error)
+        }),
+      )
+      this.#reader
+        .read(
+          all,
+          (partition) => this.#send(partition),
+          ({ topic }, error) => this.#fail(topic, error),
+        )
+        .catch((error: unknown) => this.end(error))
+      await this.#over.promise
+    } finally {
+      this.#sender.close()
+      this.#reader.close()
+    }
+  }
+
+  end(reason: unknown): void {
+    this.#over.reject(reason)
+  }
+
+  /**
+   * The plan sees only the backup's index. That says nothing of timestamps, and a backup process of version 0.2.0 that outlived its
+   * cluster's upgrade has not marked transactional pieces.
+   */
+  #send(partition: FilledPartition): void {
+    const { topic, isTransactional, needsWideTimestamps } = partition
+    const requirements = [
+      ...(isTransactional ? [transactionsIn(topic)] : []),
+      ...(needsWideTimestamps ? [wideTimestampsIn(topic)] : []),
+    ]
+    const problems = levelProblems(requirements, this.#options.level)
+    if (problems.length > 0) return this.#fail(topic, new TopicNotRestored(problems.join('; ')))
+    this.#sender.wake(partition)
+  }
+
+  async #findEnds(partitions: readonly FilledPartition[]): Promise<void> {
+    const asked = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
+    const ends = await findOffsets(this.#options.cluster, asked)
+    for (const [i, partition] of partitions.entries()) partition.reached(ends[i]!.offset)
+  }
+
+  #isFull(partition: FilledPartition): void {
+    const topic = this.#topics.get(partition.topic)
+    if (topic === undefined || partition.isAbandoned || this.#full.has(partition)) return
+    this.#full.add(partition)
+    topic.left -= 1
+    if (topic.left === 0) this.#finishing.run(() => void this.#finish(topic))
+  }
+
+  async #finish(topic: TopicOfRound): Promise<void> {
+    const { cluster, positions, onTopic } = this.#options
+    try {
+      onTopic(await finishTopic(cluster, topic, positions))
+      this.#settle(topic.name)
+    } catch (error) {
+      this.#fail(topic.name, error)
+    } finally {
+      this.#finishing.release()
+    }
+  }
+
+  /** Gives up the topic, or the whole round if the error is not the topic's. */
+  #fail(name: string | undefined, error: unknown): void {
+    if (name === undefined || !isOfOneItem(error)) return this.end(error)
+    if (!this.#unfinished.has(name)) return
+    for (const one of this.#topics.get(name)!.partitions) this.#reader.release(one.abandon())
+    this.#options.onFailure({ what: `topic ${name}`, error })
+    this.#settle(name)
+  }
+
+  #settle(name: string): void {
+    this.#unfinished.delete(name)
+    if (this.#unfinished.size === 0) this.#over.resolve()
+  }
+}

@@ -1,0 +1,134 @@
+// Executes commands on this node: against its replica, or against an empty table while the registry has no topic.
+
+import { BoundLog } from '../env/bound-log.ts'
+import type { SchemaFormats } from '../schemas/schema.ts'
+import type { RegistryOptions, RegistryTopic } from './cluster.ts'
+import { RegistryAccess } from './commands/access.ts'
+import { decideRegistryChange } from './commands/changes.ts'
+import { isRegistryChange } from './commands/commands.ts'
+import {
+  followAlias,
+  type RegistryChangeContext,
+  type RegistryLimit,
+  type RegistryQueryContext,
+} from './commands/context.ts'
+import { runRegistryQuery } from './commands/queries.ts'
+import { findRegistered } from './commands/register.ts'
+import { RegistryError } from './errors.ts'
+import type { RegistryCall, RegistryReply } from './rpc.ts'
+import { NOT_REGISTRY_LEADER, type RegistryShard } from './registry-partition.ts'
+import { currentIdFloors } from './state/ids.ts'
+import type { IdFloors } from './state/records.ts'
+import { RegistryTable } from './state/table.ts'
+import { contextOfSubject, settlesContext } from './subjects.ts'
+
+const RETRY: RegistryReply = { kind: 'retry' }
+
+const LIMITED: Readonly<Record<RegistryLimit, string>> = {
+  'chronik.schema.registry.bytes.max': 'bytes; delete unused schemas permanently',
+  'chronik.schema.registry.versions.max': 'versions of a subject; delete old versions permanently',
+  'chronik.schema.registry.contexts.max': 'contexts',
+}
+
+export class RegistryExecutor {
+  readonly #options: RegistryOptions
+  readonly #formats: SchemaFormats
+  readonly #bounds: BoundLog
+  readonly #comparableDigests: RegistryQueryContext['comparableDigests'] = new WeakMap()
+
+  constructor(options: RegistryOptions, formats: SchemaFormats) {
+    this.#options = options
+    this.#formats = formats
+    this.#bounds = new BoundLog(options.env)
+  }
+
+  /** An id never changes its schema, so a replica that has the id may answer without asking the leader. Undefined: it cannot. */
+  fromReplica({ table }: RegistryShard, call: RegistryCall): Promise<RegistryReply> | undefined {
+    const { command } = call
+    if (command.kind !== 'byId' && command.kind !== 'byGuid') return undefined
+    if (command.kind === 'byId' && command.withMaxId === true) return undefined
+    const versions =
+      command.kind === 'byId'
+        ? table.withId(contextOfSubject(command.scope), command.id)
+        : table.withHash(command.guid).filter(({ guid }) => guid === command.guid)
+    // Another context may have the id under this subject.
+    if (command.kind === 'byId' && !settlesContext(versions, command.scope)) return undefined
+    const context = this.#queryContext(table, call)
+    // The leader may know a newer subject through which the caller may read the schema.
+    if (!context.access.mayReadAny(versions)) return undefined
+    return replyOf(undefined, () => runRegistryQuery(context, command))
+  }
+
+  asLeader(shard: RegistryShard, topic: RegistryTopic, call: RegistryCall): Promise<RegistryReply> {
+    const { command } = call
+    const deadlineMs = this.#options.env.clock.monotonicMs() + call.timeoutMs
+    return replyOf(shard, async () => {
+      if (topic.isRestoring) {
+        throw new RegistryError('unavailable', 'The registry is being restored from a backup.')
+      }
+      if (!isRegistryChange(command) || command.kind === 'register') {
+        if (!(await shard.confirm())) return NOT_REGISTRY_LEADER
+        const context = this.#queryContext(shard.table, call)
+        if (!isRegistryChange(command)) return runRegistryQuery(context, command)
+        const registered = await findRegistered(context, followAlias(context, command))
+        if (registered !== undefined) return registered
+      }
+      return shard.change({
+        topicId: topic.id,
+        deadlineMs,
+        decide: (table, floors) => decideRegistryChange(this.#changeContext(table, floors, call), command),
+      })
+    })
+  }
+
+  /** Only a change that has something to write creates the topic. It is then retried. */
+  withoutTopic(call: RegistryCall): Promise<RegistryReply> {
+    const { command } = call
+    const table = new RegistryTable()
+    return replyOf(undefined, async () => {
+      const context = this.#changeContext(table, currentIdFloors(table, '', 0), call)
+      if (!isRegistryChange(command)) return runRegistryQuery(context, command)
+      const { records, result } = await decideRegistryChange(context, command)
+      if (records.length === 0) return result
+      const problem = await this.#options.cluster.createTopic()
+      if (problem !== undefined) throw new RegistryError('notPermitted', problem)
+      return NOT_REGISTRY_LEADER
+    })
+  }
+
+  #queryContext(table: RegistryTable, { asker }: RegistryCall): RegistryQueryContext {
+    const access = new RegistryAccess(this.#options.authorizer, asker)
+    return {
+      table,
+      access,
+      formats: this.#formats,
+      configs: this.#options.configs(),
+      comparableDigests: this.#comparableDigests,
+    }
+  }
+
+  #changeContext(table: RegistryTable, floors: IdFloors, call: RegistryCall): RegistryChangeContext {
+    const { env, configs } = this.#options
+    const checkLimit = (config: RegistryLimit, amount: number): void => {
+      const max = configs()[config]
+      if (amount <= max) return
+      this.#bounds.refused('a change of the schema registry', config, max)
+      throw new RegistryError(
+        'notPermitted',
+        `The registry has reached its limit (${config}) of ${max} ${LIMITED[config]}.`,
+      )
+    }
+    return { ...this.#queryContext(table, call), floors, nowMs: env.clock.nowMs(), checkLimit }
+  }
+}
+
+async function replyOf(shard: RegistryShard | undefined, run: () => Promise<unknown>): Promise<RegistryReply> {
+  try {
+    const result = await run()
+    if (result === NOT_REGISTRY_LEADER) return RETRY
+    return { kind: 'result', result, appliedTo: shard?.appliedTo ?? 0 }
+  } catch (error) {
+    if (!(error instanceof RegistryError)) throw error
+    return { kind: 'error', code: error.code, message: error.message }
+  }
+}

@@ -1,0 +1,134 @@
+// This node's replica of the registry's one partition. Every replica keeps the table. The leader decides changes one at a time, each
+// against a table that reflects its whole log, and appends the decision only if the log has not moved meanwhile.
+
+import { Limiter } from '../env/limiter.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import type { RegistryOptions } from './cluster.ts'
+import type { RegistryDecision } from './commands/context.ts'
+import { RegistryError } from './errors.ts'
+import { currentIdFloors } from './state/ids.ts'
+import { assertRegistryBatch } from './state/invariants.ts'
+import { decodeRegistryRecord, encodeRegistryRecord, type IdFloors, type RegistryRecord } from './state/records.ts'
+import { RegistryTable } from './state/table.ts'
+
+/** This node cannot answer, and has certainly changed nothing. */
+export const NOT_REGISTRY_LEADER = Symbol('not the leader')
+
+const COMMIT_TIMEOUT_MS = 5000
+const QUEUED_CHANGES_MAX = 256
+
+export interface ShardChange {
+  readonly topicId: string
+  /** On the monotonic clock. After it nobody waits for the change, so it is dropped. */
+  readonly deadlineMs: number
+  decide(table: RegistryTable, floors: IdFloors): Promise<RegistryDecision<unknown>>
+}
+
+export class RegistryShard {
+  readonly #env: RegistryOptions['env']
+  readonly #log: ReplicatedLog
+  readonly #shard: CoordinatorShard<RegistryRecord>
+  readonly #queue = new Limiter(1)
+  #queued = 0
+  #table = new RegistryTable()
+  #appliedTo = 0
+  #lastRecordMs = 0
+
+  constructor(env: RegistryOptions['env'], log: ReplicatedLog) {
+    this.#env = env
+    this.#log = log
+    this.#shard = new CoordinatorShard<RegistryRecord>({
+      env,
+      log,
+      commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
+      state: {
+        encode: encodeRegistryRecord,
+        decode: decodeRegistryRecord,
+        apply: (record, { offset, timestampMs }) => {
+          this.#table.apply(record)
+          this.#appliedTo = offset + 1
+          this.#lastRecordMs = timestampMs
+        },
+        clear: () => {
+          this.#table = new RegistryTable()
+          this.#appliedTo = 0
+        },
+        serve: () => undefined,
+        resign: () => undefined,
+      },
+    })
+    this.#shard.start()
+  }
+
+  close(): void {
+    this.#shard.close()
+  }
+
+  get table(): RegistryTable {
+    return this.#table
+  }
+
+  /** The offset after the last applied record. */
+  get appliedTo(): number {
+    return this.#appliedTo
+  }
+
+  /** False during a replay, when the table may still hold what was deleted long ago. */
+  get isLoaded(): boolean {
+    return this.#shard.serving !== undefined || this.#appliedTo >= this.#log.highWatermark
+  }
+
+  /** True if this node leads, and its table holds every change that was acknowledged before the call (law R9). */
+  async confirm(): Promise<boolean> {
+    return (await this.#shard.confirm()) === ErrorCode.NONE
+  }
+
+  /** Resolves to the decision's result once it is committed, or to NOT_REGISTRY_LEADER. Throws RegistryError. */
+  async change(change: ShardChange): Promise<unknown> {
+    if (this.#queued >= QUEUED_CHANGES_MAX) {
+      throw new RegistryError('unavailable', `${QUEUED_CHANGES_MAX} changes are queued; try again.`)
+    }
+    this.#queued++
+    await new Promise<void>((resolve) => this.#queue.run(resolve))
+    try {
+      return await this.#change(change)
+    } finally {
+      this.#queued--
+      this.#queue.release()
+    }
+  }
+
+  async #change({ topicId, deadlineMs, decide }: ShardChange): Promise<unknown> {
+    const { clock } = this.#env
+    const epoch = this.#shard.serving
+    if (epoch === undefined || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER
+    // An earlier change may have timed out without being committed yet.
+    const end = this.#log.logEnd
+    const earlier = await this.#log.whenCommitted(end)
+    if (earlier.kind !== 'committed' || !(await this.confirm())) return NOT_REGISTRY_LEADER
+    const table = this.#table
+    const floors = currentIdFloors(table, topicId, clock.nowMs() - this.#lastRecordMs)
+    const [decided] = await Promise.allSettled([decide(table, floors)])
+    const hasMoved = this.#shard.serving !== epoch || this.#log.logEnd.offset !== end.offset
+    if (hasMoved || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER
+    if (decided.status === 'rejected') throw decided.reason
+    const { records, result } = decided.value
+    if (records.length === 0) return result
+    const first: RegistryRecord[] = floors === table.floors ? [] : [{ keytype: 'ID_FLOORS', key: {}, value: floors }]
+    const batch = [...first, ...records]
+    assertRegistryBatch(table, batch)
+    const write = this.#shard.append(batch)
+    const error = await write.settled
+    if (error === ErrorCode.NONE) return result
+    if (write.accepted) {
+      throw new RegistryError(
+        'timeout',
+        'A majority of the replicas did not confirm the change, which may still take effect.',
+      )
+    }
+    if (error === ErrorCode.NOT_COORDINATOR) return NOT_REGISTRY_LEADER
+    throw new RegistryError('storeError', 'The change is too large for one record batch.')
+  }
+}

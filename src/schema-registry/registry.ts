@@ -1,0 +1,170 @@
+// The schema registry on one node. It authorizes a command and takes it to the leader of the registry's partition, wherever that is,
+// and waits out elections. A node needs no replica to answer.
+
+import type { NodeId } from '../base/brand.ts'
+import { CallError } from '../peers/rpc.ts'
+import { CallMethod } from '../peers/methods.ts'
+import { Limiter } from '../env/limiter.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import { schemaFormats } from '../schemas/formats.ts'
+import type { SchemaFormats } from '../schemas/schema.ts'
+import type { Asker } from '../security/authorizer.ts'
+import type { RegistryOptions } from './cluster.ts'
+import { RegistryAccess } from './commands/access.ts'
+import {
+  isRegistryChange,
+  type RegistryCommand,
+  type RegistryCommandKind,
+  type RegistryResult,
+} from './commands/commands.ts'
+import { isRepeatableRegistration } from './commands/register.ts'
+import { RegistryError, RegistryErrorCode } from './errors.ts'
+import { RegistryExecutor } from './executor.ts'
+import { decodeRegistryRpc, encodeRegistryRpc, type RegistryCall, type RegistryReply } from './rpc.ts'
+import { RegistryShard } from './registry-partition.ts'
+
+/** Longer than the time limit of a compatibility check, so that the caller hears that error. */
+const COMMAND_TIMEOUT_MS = 15_000
+const RETRY_MS = 50
+/** The other RPCs to the leader's node, such as those to the controller, share its limit of calls in progress. */
+const FORWARDED_MAX = 64
+const RETRY: RegistryReply = { kind: 'retry' }
+
+export class SchemaRegistry {
+  readonly #options: RegistryOptions
+  readonly #formats: SchemaFormats
+  readonly #executor: RegistryExecutor
+  readonly #forwarding = new Limiter(FORWARDED_MAX)
+  #shard: RegistryShard | undefined
+  /** The highest offset that a reply has reflected. The local replica answers only from there on, so this node never goes back in time. */
+  #seenTo = 0
+  #isClosed = false
+
+  constructor(options: RegistryOptions) {
+    this.#options = options
+    this.#formats = schemaFormats(options.env)
+    this.#executor = new RegistryExecutor(options, this.#formats)
+  }
+
+  /** Undefined: this node has no replica any more. */
+  setReplica(log: ReplicatedLog | undefined): void {
+    this.#shard?.close()
+    this.#shard = log && new RegistryShard(this.#options.env, log)
+  }
+
+  /** Of this node's replica. */
+  get counts(): RegistryShard['table']['counts'] | undefined {
+    return this.#shard?.table.counts
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.setReplica(undefined)
+    await this.#formats.close()
+  }
+
+  /** Throws RegistryError. */
+  async run<Kind extends RegistryCommandKind>(
+    given: RegistryCommand<Kind> & { readonly kind: Kind },
+    asker: Asker,
+  ): Promise<RegistryResult<Kind>> {
+    const command = given as unknown as RegistryCommand
+    const { env, authorizer } = this.#options
+    new RegistryAccess(authorizer, asker).check(command)
+    const deadlineMs = env.clock.monotonicMs() + COMMAND_TIMEOUT_MS
+    // The failure of an attempt that may have taken effect. No later refusal may claim that nothing was changed.
+    let unknown: RegistryError | undefined
+    for (;;) {
+      const timeoutMs = Math.ceil(deadlineMs - env.clock.monotonicMs())
+      if (timeoutMs <= 0 || this.#isClosed) throw unknown ?? noLeader()
+      const reply = await this.#inTime(timeoutMs, this.#attempt({ command, asker, timeoutMs }))
+      if (reply.kind === 'result') {
+        this.#seenTo = Math.max(this.#seenTo, reply.appliedTo)
+        return reply.result as RegistryResult<Kind>
+      }
+      if (reply.kind === 'error') {
+        const error = new RegistryError(reply.code, reply.message)
+        if (!isUnknownOutcome(error)) throw unknown ?? error
+        // Only a registration is idempotent: a repeated deletion of "latest" would delete another version.
+        const isRepeatable = command.kind === 'register' && isRepeatableRegistration(command)
+        if (isRegistryChange(command) && !isRepeatable) throw error
+        if (isRegistryChange(command)) unknown = error
+      }
+      await new Promise<void>((resolve) => env.timers.after(RETRY_MS, resolve))
+    }
+  }
+
+  /** Serves another node's RPC. */
+  async serve(body: Uint8Array): Promise<Uint8Array> {
+    try {
+      return encodeRegistryRpc(await this.#asLeader(decodeRegistryRpc<RegistryCall>(body)))
+    } catch (error) {
+      // The caller would only see a failed RPC, and retry it.
+      const cause = error instanceof Error ? error.stack : String(error)
+      this.#options.env.log.error('a registry command failed unexpectedly; please report this', { cause })
+      const message = "Internal error; see the log of the registry's leader."
+      return encodeRegistryRpc({ kind: 'error', code: RegistryErrorCode.storeError, message })
+    }
+  }
+
+  async #attempt(call: RegistryCall): Promise<RegistryReply> {
+    const { cluster } = this.#options
+    if (cluster.topic() === undefined) {
+      // Another node may have created the topic a moment ago.
+      if (!(await cluster.caughtUp())) return RETRY
+      if (cluster.topic() === undefined) return this.#executor.withoutTopic(call)
+    }
+    const { leader, isRestoring = false } = cluster.topic() ?? {}
+    const shard = this.#shard
+    if (shard?.isLoaded === true && shard.appliedTo >= this.#seenTo && !isRestoring) {
+      const reply = this.#executor.fromReplica(shard, call)
+      if (reply !== undefined) return reply
+    }
+    if (leader === undefined) return RETRY
+    return leader === cluster.nodeId ? this.#asLeader(call) : this.#forward(leader, call)
+  }
+
+  async #asLeader(call: RegistryCall): Promise<RegistryReply> {
+    const topic = this.#options.cluster.topic()
+    if (topic === undefined || this.#shard === undefined) return RETRY
+    return this.#executor.asLeader(this.#shard, topic, call)
+  }
+
+  async #forward(leader: NodeId, call: RegistryCall): Promise<RegistryReply> {
+    const { calls, env } = this.#options
+    const deadlineMs = env.clock.monotonicMs() + call.timeoutMs
+    await new Promise<void>((resolve) => this.#forwarding.run(resolve))
+    try {
+      const timeoutMs = Math.ceil(deadlineMs - env.clock.monotonicMs())
+      if (calls === undefined || timeoutMs <= 0) return RETRY
+      const body = encodeRegistryRpc({ ...call, timeoutMs })
+      const reply = await calls.call(leader, CallMethod.SCHEMA_REGISTRY, body, timeoutMs)
+      return decodeRegistryRpc<RegistryReply>(reply)
+    } catch (error) {
+      if (!(error instanceof CallError)) throw error
+      const message = `The registry's leader did not respond, so a change may or may not have been made: ${error.message}`
+      return { kind: 'error', code: RegistryErrorCode.forwardingFailed, message }
+    } finally {
+      this.#forwarding.release()
+    }
+  }
+
+  #inTime(timeoutMs: number, reply: Promise<RegistryReply>): Promise<RegistryReply> {
+    return new Promise((resolve, reject) => {
+      const message = 'The request timed out, so a change may or may not have been made.'
+      const timer = this.#options.env.timers.after(timeoutMs, () =>
+        resolve({ kind: 'error', code: RegistryErrorCode.timeout, message }),
+      )
+      void reply.then(resolve, reject).finally(() => timer.cancel())
+    })
+  }
+}
+
+export const isUnknownOutcome = ({ code }: RegistryError): boolean =>
+  code === RegistryErrorCode.timeout || code === RegistryErrorCode.forwardingFailed
+
+const noLeader = (): RegistryError =>
+  new RegistryError(
+    'noLeader',
+    'The registry has no leader that can serve requests: check that a majority of the nodes is up and has disk space.',
+  )

@@ -1,0 +1,232 @@
+// All access rules of a cluster, as an index that decides: by type of the resource, by principal, by pattern, then by host, where two
+// sets of operations remain, those allowed and those denied. A decision looks into few of them, however many there are. It never
+// changes; a change gives another one, which shares the rest.
+
+import { PersistentMap } from '../base/persistent-map.ts'
+import {
+  type AccessRule,
+  type AccessRuleFilter,
+  ANYTHING,
+  PatternType,
+  Permission,
+  takesPattern,
+  WILDCARD,
+} from './acl-binding.ts'
+import {
+  changedOperations,
+  isRuledBy,
+  NO_OPERATIONS,
+  type RuledOperations,
+  operationsIn,
+  rulingOf,
+  Ruling,
+} from './operation-sets.ts'
+import { PrefixTable } from './prefix-table.ts'
+
+interface Patterns<V> {
+  readonly literal: PersistentMap<V>
+  readonly prefixed: PrefixTable<V>
+}
+
+/** By host. */
+type HostRules = ReadonlyMap<string, RuledOperations>
+
+/** Of one type of resource. */
+interface TypeRules {
+  readonly principals: PersistentMap<Patterns<HostRules>>
+  /** How many principals have rules for each pattern. */
+  readonly ruled: Patterns<number>
+}
+
+const NO_PATTERNS = { literal: PersistentMap.empty<never>(), prefixed: PrefixTable.empty<never>() }
+const NO_TYPE: TypeRules = { principals: PersistentMap.empty(), ruled: NO_PATTERNS }
+const NO_HOSTS: ReadonlyMap<string, RuledOperations> = new Map()
+const EVERYBODY = 'User:*'
+
+/** Who asks, as rules name it. */
+export interface RuledAsker {
+  readonly principal: string
+  readonly host: string
+}
+
+export class AccessRules {
+  readonly #types: ReadonlyMap<number, TypeRules>
+  readonly size: number
+
+  private constructor(types: ReadonlyMap<number, TypeRules>, size: number) {
+    this.#types = types
+    this.size = size
+  }
+
+  static readonly EMPTY = new AccessRules(new Map(), 0)
+
+  has(rule: AccessRule): boolean {
+    const own = this.#types.get(rule.resourceType)?.principals.get(rule.principal)
+    if (own === undefined) return false
+    const operations = sideOf(own, rule.patternType).get(rule.resourceName)?.get(rule.host)
+    return operations !== undefined && isRuledBy(operations, rule)
+  }
+
+  with(rule: AccessRule): AccessRules {
+    return this.has(rule) ? this : this.#changed(rule, true)
+  }
+
+  without(rule: AccessRule): AccessRules {
+    return this.has(rule) ? this.#changed(rule, false) : this
+  }
+
+  /** What the rules say of it, deny before allow. */
+  decide(asker: RuledAsker, operation: number, resourceType: number, name: string): Ruling {
+    const principals = this.#types.get(resourceType)?.principals
+    if (principals === undefined) return Ruling.none
+    let found: number = Ruling.none
+    const look = (hosts: HostRules): void => {
+      found |= rulingAt(hosts, asker.host, operation)
+    }
+    for (const who of [asker.principal, EVERYBODY]) {
+      const patterns = principals.get(who)
+      if (patterns !== undefined) forEachOf(patterns, name, look)
+    }
+    return strongest(found)
+  }
+
+  /** Whether there is any rule for the resource, whomever it is about. */
+  isRuled(resourceType: number, name: string): boolean {
+    const type = this.#types.get(resourceType)
+    let isRuled = false
+    if (type !== undefined) forEachOf(type.ruled, name, () => (isRuled = true))
+    return isRuled
+  }
+
+  /**
+   * Whether there can be a resource of the type with which the asker may do it, as Kafka finds out: by rules for the operation itself and
+   * for all, of which those that allow must not lie under one that denies.
+   */
+  allowsAny({ principal, host }: RuledAsker, operation: number, resourceType: number): boolean {
+    const principals = this.#types.get(resourceType)?.principals
+    if (principals === undefined) return false
+    const both = [principals.get(principal), principals.get(EVERYBODY)].filter((one) => one !== undefined)
+    const say = (hosts: HostRules | undefined): number =>
+      hosts === undefined ? Ruling.none : rulingAt(hosts, host, operation, { implied: false })
+    const all = strongest(both.reduce<number>((found, { literal }) => found | say(literal.get(WILDCARD)), Ruling.none))
+    if (all !== Ruling.none) return all === Ruling.allowed
+    /** Whether nothing denies the whole pattern. */
+    const isOpen = (name: string, isLiteral: boolean): boolean => {
+      let found: number = Ruling.none
+      for (const { literal, prefixed } of both) {
+        if (isLiteral) found |= say(literal.get(name))
+        prefixed.forEachOf(name, (hosts) => (found |= say(hosts)))
+      }
+      return (found & Ruling.denied) === 0
+    }
+    for (const { literal, prefixed } of both) {
+      for (const patterns of [literal, prefixed]) {
+        for (const [name, hosts] of patterns) {
+          const isAllowed = (say(hosts) & Ruling.allowed) !== 0
+          if (isAllowed && isOpen(name, patterns === literal)) return true
+        }
+      }
+    }
+    return false
+  }
+
+  *matching(filter: AccessRuleFilter): Iterable<AccessRule> {
+    for (const [resourceType, { principals }] of this.#types) {
+      if (filter.resourceType !== ANYTHING && filter.resourceType !== resourceType) continue
+      for (const [principal, patterns] of principals) {
+        if (filter.principal !== null && filter.principal !== principal) continue
+        for (const patternType of [PatternType.literal, PatternType.prefixed]) {
+          for (const [resourceName, hosts] of sideOf(patterns, patternType)) {
+            if (!takesPattern(filter, patternType, resourceName)) continue
+            const pattern = { resourceType, patternType, resourceName, principal }
+            for (const entry of entriesOf(hosts, filter)) yield { ...pattern, ...entry }
+          }
+        }
+      }
+    }
+  }
+
+  [Symbol.iterator](): Iterator<AccessRule> {
+    return this.matching(EVERY_RULE)[Symbol.iterator]()
+  }
+
+  #changed(rule: AccessRule, isThere: boolean): AccessRules {
+    const { resourceType, patternType, resourceName, principal, host } = rule
+    const type = this.#types.get(resourceType) ?? NO_TYPE
+    const patterns = type.principals.get(principal) ?? NO_PATTERNS
+    const before = sideOf(patterns, patternType).get(resourceName) ?? NO_HOSTS
+    const hosts = new Map(before)
+    const operations = changedOperations(hosts.get(host) ?? NO_OPERATIONS, rule, isThere)
+    if (operations === undefined) hosts.delete(host)
+    else hosts.set(host, operations)
+    const own = changed(patterns, patternType, resourceName, hosts.size === 0 ? undefined : hosts)
+    const isEmpty = own.literal.size + own.prefixed.size === 0
+    const principals = isEmpty ? type.principals.without(principal) : type.principals.with(principal, own)
+    const more = Math.sign(hosts.size) - Math.sign(before.size)
+    const others = (sideOf(type.ruled, patternType).get(resourceName) ?? 0) + more
+    const ruled = more === 0 ? type.ruled : changed(type.ruled, patternType, resourceName, others || undefined)
+    const types = new Map(this.#types).set(resourceType, { principals, ruled })
+    return new AccessRules(types, this.size + (isThere ? 1 : -1))
+  }
+}
+
+export const EVERY_RULE: AccessRuleFilter = {
+  resourceType: ANYTHING,
+  resourceName: null,
+  patternType: ANYTHING,
+  principal: null,
+  host: null,
+  operation: ANYTHING,
+  permission: ANYTHING,
+}
+
+const sideOf = <V>({ literal, prefixed }: Patterns<V>, patternType: number): PersistentMap<V> | PrefixTable<V> =>
+  patternType === PatternType.literal ? literal : prefixed
+
+/** Undefined takes the pattern away. */
+function changed<V>(patterns: Patterns<V>, patternType: number, name: string, value: V | undefined): Patterns<V> {
+  const { literal, prefixed } = patterns
+  if (patternType === PatternType.literal) {
+    return { literal: value === undefined ? literal.without(name) : literal.with(name, value), prefixed }
+  }
+  return { literal, prefixed: value === undefined ? prefixed.without(name) : prefixed.with(name, value) }
+}
+
+/** Calls back for each pattern that a resource of the name falls under. */
+function forEachOf<V>({ literal, prefixed }: Patterns<V>, name: string, callback: (value: V) => void): void {
+  const own = literal.get(name)
+  if (own !== undefined) callback(own)
+  const all = literal.get(WILDCARD)
+  if (all !== undefined) callback(all)
+  prefixed.forEachOf(name, callback)
+}
+
+function* entriesOf(
+  hosts: HostRules,
+  filter: AccessRuleFilter,
+): Iterable<Pick<AccessRule, 'host' | 'operation' | 'permission'>> {
+  for (const [host, operations] of hosts) {
+    if (filter.host !== null && filter.host !== host) continue
+    for (const permission of [Permission.deny, Permission.allow]) {
+      if (filter.permission !== ANYTHING && filter.permission !== permission) continue
+      for (const operation of operationsIn(operations, permission)) {
+        if (filter.operation !== ANYTHING && filter.operation !== operation) continue
+        yield { host, operation, permission }
+      }
+    }
+  }
+}
+
+function rulingAt(hosts: HostRules, host: string, operation: number, options?: { readonly implied: boolean }): number {
+  const here = hosts.get(host)
+  const anywhere = hosts.get(WILDCARD)
+  return (
+    (here === undefined ? Ruling.none : rulingOf(here, operation, options)) |
+    (anywhere === undefined ? Ruling.none : rulingOf(anywhere, operation, options))
+  )
+}
+
+function strongest(found: number): Ruling {
+  if ((found & Ruling.denied) !== 0) return Ruling.denied
+  return (found & Ruling.allowed) === 0 ? Ruling.none : Ruling.allowed
+}

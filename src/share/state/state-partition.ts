@@ -1,0 +1,212 @@
+// The share coordinator of one partition of `__share_group_state`. Every replica applies the committed records. The leader decides
+// commands against its pending writes as well, and prunes the log, which is never compacted.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset } from '../../base/brand.ts'
+import type { Env } from '../../env/env.ts'
+import { ErrorCode } from '../../protocol/error-codes.ts'
+import { CoordinatorShard } from '../../replicated-log/coordinator-partition.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
+import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-state.ts'
+import { DeliveryState } from './share-state.ts'
+import { bareStateResult, type StateCommand, type StateCommandResult } from './state-commands.ts'
+import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
+import { afterStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
+
+export interface ShareStateShardOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
+  readonly log: ReplicatedLog
+  readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp'>
+  readonly hasRoom: () => boolean
+  /** Called again and again while records wait for their dead letters, because a new leader of their partition does not know of them. */
+  readonly onDeadLettersOwed: (ids: readonly SharePartitionId[]) => void
+}
+
+/** A record batch is closed once its records and their state batches are this many. */
+const BATCH_WEIGHT_MAX = 10_000
+const REMINDER_INTERVAL_MS = 10_000
+
+export class ShareStateShard {
+  readonly #options: ShareStateShardOptions
+  readonly #shard: CoordinatorShard<ShareStateRecord>
+  #committed = new ShareStateTable()
+  /** The offset after the last record in `#committed`. */
+  #appliedTo = 0
+  /** The committed state with the pending writes; undefined unless this node serves. */
+  #tip: ShareStateTable | undefined
+  /** Those in `#committed` that have archiving records, by `sharePartitionKey`. */
+  readonly #owing = new Map<string, SharePartitionId>()
+  #isReminderSet = false
+
+  constructor(options: ShareStateShardOptions) {
+    this.#options = options
+    this.#shard = new CoordinatorShard<ShareStateRecord>({
+      env: options.env,
+      log: options.log,
+      commitTimeoutMs: () => options.cluster.brokerConfigs()['share.coordinator.write.timeout.ms'],
+      state: {
+        encode: encodeShareStateRecord,
+        decode: decodeShareStateRecord,
+        apply: (record, { offset }) => this.#apply(record, offset),
+        clear: () => {
+          this.#committed = new ShareStateTable()
+          this.#owing.clear()
+          this.#appliedTo = 0
+        },
+        serve: () => this.#serve(),
+        resign: () => (this.#tip = undefined),
+      },
+    })
+    this.#shard.start()
+  }
+
+  close(): void {
+    this.#shard.close()
+  }
+
+  /** The number of share partitions that this node coordinates here. */
+  get size(): number {
+    return this.#tip?.size ?? 0
+  }
+
+  /** The committed states, if this node coordinates them. */
+  coordinated(): Iterable<StoredShareState> {
+    return this.#tip === undefined ? [] : this.#committed.all()
+  }
+
+  /** Decides the commands in order and appends their records together. Resolves when all that they saw is committed. */
+  async execute(commands: readonly StateCommand[]): Promise<StateCommandResult[]> {
+    const { env, cluster, hasRoom } = this.#options
+    const context = {
+      nowMs: env.clock.nowMs(),
+      updatesPerSnapshot: cluster.brokerConfigs()['share.coordinator.snapshot.update.records.per.snapshot'],
+      hasRoom,
+    }
+    const results: StateCommandResult[] = []
+    const written = this.#write(commands, (tip, command) => {
+      const decision = decideStateCommand(tip, command, context)
+      results.push(decision.result)
+      return decision.record
+    })
+    // A commit in this epoch confirms the leadership and every earlier write, as a read barrier would.
+    const errorCode = await (written ?? this.#confirm())
+    return errorCode === ErrorCode.NONE ? results : commands.map(() => bareStateResult(errorCode))
+  }
+
+  /** Removes the state of topics that no longer exist. */
+  async removeDeletedTopics(): Promise<void> {
+    const { cluster } = this.#options
+    const isUnknown = ({ id }: StoredShareState): boolean => cluster.topicById(id.topicId) === undefined
+    const unknown = [...(this.#tip?.all() ?? [])].filter(isUnknown)
+    // This node's metadata may lag. The topic existed before its state did, so only its absence after catching up proves the deletion.
+    if (unknown.length === 0 || !(await cluster.catchUp())) return
+    await this.#write(unknown.filter(isUnknown), (tip, { id }) =>
+      tip.get(id) === undefined ? undefined : { id, type: 'tombstone' },
+    )
+  }
+
+  /** For results that wrote nothing: they may rest on pending writes, or on a leadership that has ended. */
+  async #confirm(): Promise<ErrorCode> {
+    const [flushed, confirmed] = await Promise.all([this.#shard.flushed(), this.#shard.confirm()])
+    return flushed === ErrorCode.NONE ? confirmed : flushed
+  }
+
+  #apply(record: ShareStateRecord, offset: number): void {
+    const { id } = record
+    const stored = afterStateRecord(this.#committed.get(id), record, offset)
+    this.#committed.set(id, stored)
+    this.#appliedTo = offset + 1
+    const batches = stored?.state.stateBatches ?? []
+    if (batches.some(({ deliveryState }) => deliveryState === DeliveryState.ARCHIVING)) {
+      this.#owing.set(sharePartitionKey(id), id)
+      this.#setReminder()
+    } else if (this.#owing.size > 0) {
+      this.#owing.delete(sharePartitionKey(id))
+    }
+  }
+
+  #setReminder(): void {
+    if (this.#isReminderSet || this.#tip === undefined || this.#owing.size === 0) return
+    this.#isReminderSet = true
+    this.#shard.after(REMINDER_INTERVAL_MS, () => {
+      this.#isReminderSet = false
+      this.#options.onDeadLettersOwed([...this.#owing.values()])
+      this.#setReminder()
+    })
+  }
+
+  #serve(): void {
+    const { cluster } = this.#options
+    this.#tip = this.#committed.copy()
+    this.#isReminderSet = false
+    this.#setReminder()
+    this.#shard.every(
+      () => cluster.brokerConfigs()['share.coordinator.state.topic.prune.interval.ms'],
+      () => void this.#prune(),
+    )
+  }
+
+  /**
+   * Appends the records that `decide` returns; each call sees the records before it. Returns the outcome of the last append, which
+   * commits after the others, or undefined if there was nothing to append.
+   */
+  #write<Item>(
+    items: readonly Item[],
+    decide: (tip: ShareStateTable, item: Item) => StateDecision['record'],
+  ): Promise<ErrorCode> | undefined {
+    let settled: Promise<ErrorCode> | undefined
+    for (let next = 0; next < items.length;) {
+      const tip = this.#tip
+      if (tip === undefined) return Promise.resolve(this.#shard.unavailable || ErrorCode.NOT_COORDINATOR)
+      const records: ShareStateRecord[] = []
+      const before: (StoredShareState | undefined)[] = []
+      for (let weight = 0; next < items.length && weight < BATCH_WEIGHT_MAX; next++) {
+        const record = decide(tip, items[next]!)
+        if (record === undefined) continue
+        const offset = this.#options.log.logEnd.offset + records.length
+        before.push(tip.get(record.id))
+        tip.set(record.id, afterStateRecord(before.at(-1), record, offset))
+        records.push(record)
+        weight += 1 + (record.type === 'tombstone' ? 0 : record.value.stateBatches.length)
+      }
+      if (records.length === 0) break
+      const write = this.#shard.append(records)
+      settled = write.settled
+      if (write.accepted) continue
+      for (let i = records.length - 1; i >= 0; i--) tip.set(records[i]!.id, before[i])
+      break
+    }
+    return settled
+  }
+
+  /** A step that fails leaves more of the log in place, until the next round. */
+  async #prune(): Promise<void> {
+    await this.removeDeletedTopics()
+    await this.#snapshotColdPartitions()
+    const { log } = this.#options
+    if (this.#tip === undefined) return
+    const offset = this.#oldestNeededOffset()
+    if (offset <= log.logStart) return
+    assert(offset <= log.highWatermark, 'only a committed snapshot replaces earlier records')
+    await log.advanceLogStart(asOffset(offset))
+  }
+
+  /** Each share partition has a committed snapshot at or above this offset, or a committed tombstone. */
+  #oldestNeededOffset(): number {
+    let oldest = this.#appliedTo
+    for (const { snapshotOffset } of this.#committed.all()) oldest = Math.min(oldest, snapshotOffset)
+    return oldest
+  }
+
+  /** Only while most of the log is obsolete, so that an idle shard writes nothing. */
+  #snapshotColdPartitions(): Promise<ErrorCode> | undefined {
+    const { env, cluster } = this.#options
+    if (this.#appliedTo - this.#oldestNeededOffset() <= 2 * this.#committed.size) return undefined
+    const nowMs = env.clock.nowMs()
+    const ageMs = cluster.brokerConfigs()['share.coordinator.cold.partition.snapshot.interval.ms']
+    return this.#write([...(this.#tip?.all() ?? [])], (_tip, { id, state }) =>
+      Math.abs(nowMs - state.writeTimestamp) >= ageMs ? nextSnapshot(id, state, nowMs) : undefined,
+    )
+  }
+}

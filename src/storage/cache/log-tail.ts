@@ -1,0 +1,284 @@
+// The recent batches of one log in memory. Its chunks are contiguous and reach to the log's accepted end. Appends are copied into
+// them: what arrived from the network then dies young, and many small batches are one object and not many. Bytes in a chunk never change.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import {
+  baseOffsetAt,
+  batchBytesAt,
+  lastOffsetAt,
+  maxTimestampAt,
+  type BatchSummary,
+} from '../../records/batch-header.ts'
+import { newPiece, type Piece } from './piece.ts'
+import type { ReadRequest, StoredBytes } from '../store.ts'
+import { SHARED_BYTES_MAX, type TailCache, TailChunk } from './tail-cache.ts'
+
+/** A log's chunks reach this size after a few appends: a buffer costs more CPU time than the appends that fill a smaller one. */
+const SMALL_CHUNK_BYTES = 8 * 1024
+/** With fewer, too much of a chunk would stay unused. */
+const APPENDS_PER_CHUNK_MIN = 3
+/** A read walks through the batches of a chunk to find its first. */
+export const APPENDS_PER_CHUNK_MAX = 96
+/** A larger append stays where it is: a few such buffers would fill the pool. */
+const COPIED_BYTES_MAX = 2 * 1024 * 1024
+
+export class LogTail {
+  readonly #cache: TailCache
+  /** Slots before `#from` are empty. */
+  #chunks: (TailChunk | undefined)[] = []
+  #from = 0
+  /** Chunks before this index are clean. */
+  #heldFrom = 0
+  /** So many bytes were appended since something became clean. */
+  #newBytes = 0
+  /** The value of `#newBytes` before that. */
+  #earlierBytes = 0
+
+  constructor(cache: TailCache) {
+    this.#cache = cache
+  }
+
+  /** The piece's memory stays unchanged until `markClean` has passed it. */
+  append(data: Uint8Array, batches: readonly BatchSummary[]): Piece {
+    const base = batches[0]!.baseOffset
+    const end = asOffset(batches[batches.length - 1]!.lastOffset + 1)
+    let maxTimestampMs = -1
+    for (const batch of batches) maxTimestampMs = Math.max(maxTimestampMs, batch.maxTimestampMs)
+    const chunk = this.#chunkFor(data, base)
+    if (chunk.isPooled) chunk.memory.set(data, chunk.to)
+    const piece = newPiece({ base, end, bytes: data.length, maxTimestampMs }, chunk.memory, chunk.to)
+    this.#extend(chunk, piece)
+    return piece
+  }
+
+  /** Takes over the next piece that recovery loaded, without copying it. Pieces that share memory fill it from its start. */
+  adopt(piece: Piece): void {
+    const { base, memory } = piece
+    const last = this.#chunks.at(-1)
+    this.#extend(last?.memory === memory ? last : this.#addChunk(base, { memory, isPooled: false }), piece)
+  }
+
+  #extend(chunk: TailChunk, { bytes, end }: Piece): void {
+    chunk.to += bytes
+    chunk.end = end
+    this.#newBytes += bytes
+    this.#cache.appended(chunk)
+  }
+
+  #chunkFor(data: Uint8Array, base: Offset): TailChunk {
+    const last = this.#chunks.at(-1)
+    const isOpen = last?.state === 'held' && last.isPooled
+    if (isOpen && last.to + data.length <= last.memory.length) return last
+    const isPooled = data.length <= COPIED_BYTES_MAX
+    const memory = isPooled ? this.#cache.poolFor(data.length).take(this.#roomFor(data.length)) : data
+    return this.#addChunk(base, { memory, isPooled })
+  }
+
+  #addChunk(base: Offset, place: Pick<TailChunk, 'memory' | 'isPooled'>): TailChunk {
+    const chunk = new TailChunk(base, place, this.#evictTo)
+    this.#cache.hold(chunk)
+    this.#chunks.push(chunk)
+    return chunk
+  }
+
+  /**
+   * The space for further appends grows with what the log has got lately, so thousands of quiet logs take little. Shared chunks are
+   * powers of two, so that the pool can give one log what another has used.
+   */
+  #roomFor(bytes: number): number {
+    const recentBytes = this.#newBytes + this.#earlierBytes
+    const wanted = Math.max(Math.min(2 * recentBytes, SMALL_CHUNK_BYTES), recentBytes / 8)
+    const allowed = Math.min(wanted, SHARED_BYTES_MAX, bytes * APPENDS_PER_CHUNK_MAX)
+    const shared = (1 << 30) >>> (Math.clz32(allowed) - 1)
+    return shared >= APPENDS_PER_CHUNK_MIN * bytes ? shared : bytes
+  }
+
+  /** Everything below `offset` is in a segment file now, and no write has its bytes any more. */
+  markClean(offset: Offset): void {
+    this.#earlierBytes = this.#newBytes
+    this.#newBytes = 0
+    // One after the other: a chunk that becomes clean may evict others, and so move those that stay.
+    while ((this.#chunks[this.#heldFrom]?.end ?? Infinity) <= offset) {
+      this.#cache.clean(this.#chunks[this.#heldFrom++]!)
+    }
+  }
+
+  /** What is below `offset` is in a segment file or no longer the log's. The journal may be writing it at this moment. */
+  letGo(offset: Offset): void {
+    for (let i = this.#heldFrom; (this.#chunks[i]?.end ?? Infinity) <= offset; i++) {
+      this.#chunks[i]!.isPooled = false
+    }
+    this.markClean(offset)
+  }
+
+  truncate(offset: Offset): void {
+    while ((this.#chunks.at(-1)?.base ?? -1) >= offset) this.#cache.drop(this.#chunks.pop()!)
+    this.#heldFrom = Math.min(this.#heldFrom, this.#chunks.length)
+    const last = this.#chunks.at(-1)
+    if (last === undefined || last.end <= offset) return
+    // Writes and reads may have the bytes that are cut.
+    last.isPooled = false
+    last.to = placeOf(last, offset)
+    last.end = offset
+  }
+
+  clear(): void {
+    for (let i = this.#from; i < this.#chunks.length; i++) this.#cache.drop(this.#chunks[i]!)
+    this.#chunks = []
+    this.#from = 0
+    this.#heldFrom = 0
+  }
+
+  /** What is below `offset` is in a file, and there it is not the same any more: nothing of it is read from here. */
+  forget(offset: Offset): void {
+    // Always the oldest that is left: those behind it may get other places when it goes.
+    for (let chunk; (chunk = this.#chunks[this.#from]) !== undefined && chunk.base < offset;) {
+      if (chunk.end > offset) {
+        chunk.from = placeOf(chunk, offset)
+        chunk.base = offset
+        return
+      }
+      this.#cache.drop(chunk)
+      this.#evictTo(chunk)
+    }
+  }
+
+  /** `chunk`, the oldest one, went. */
+  readonly #evictTo = (chunk: TailChunk): void => {
+    while (this.#from < this.#chunks.length && this.#chunks[this.#from]!.end <= chunk.end) {
+      this.#chunks[this.#from++] = undefined
+    }
+    this.#heldFrom = Math.max(this.#heldFrom, this.#from)
+    if (this.#from < 64 || this.#from * 2 < this.#chunks.length) return
+    this.#chunks = this.#chunks.slice(this.#from)
+    this.#heldFrom -= this.#from
+    this.#from = 0
+  }
+
+  /** The first offset held, if any. */
+  get start(): Offset | undefined {
+    return this.#chunks[this.#from]?.base
+  }
+
+  /** Undefined when `from` is not in memory. `from` must be less than `below`. */
+  read(request: ReadRequest): StoredBytes | undefined {
+    const last = this.#chunks.at(-1)
+    if (last === undefined || request.from < last.base || request.from >= last.end) return this.#readChunks(request)
+    // Followers and consumers without lag read from the newest chunk alone.
+    const { at, bytes, next } = partOf(last, request, request.maxBytes, true)
+    return { chunks: [last.memory.subarray(at, at + bytes)], bytes, next, release: this.#cache.lend(last) }
+  }
+
+  #readChunks(request: ReadRequest): StoredBytes | undefined {
+    let i = this.#find(request.from)
+    if (i === undefined) return undefined
+    const chunks: Uint8Array[] = []
+    const releases: (() => void)[] = []
+    let bytes = 0
+    let next = request.from
+    for (; i < this.#chunks.length; i++) {
+      const chunk = this.#chunks[i]!
+      const part = partOf(chunk, request, request.maxBytes - bytes, bytes === 0)
+      if (part.bytes > 0) {
+        chunks.push(chunk.memory.subarray(part.at, part.at + part.bytes))
+        releases.push(this.#cache.lend(chunk))
+        bytes += part.bytes
+        next = part.next
+      }
+      if (!part.whole) break
+    }
+    const release = (): void => {
+      for (const each of releases) each()
+    }
+    return { chunks, bytes, next, release }
+  }
+
+  /** The first batch at or above `from` whose max timestamp is at least `timestampMs`. */
+  seekTimestamp(timestampMs: number, from: Offset): Offset | undefined {
+    for (let i = this.#from; i < this.#chunks.length; i++) {
+      const chunk = this.#chunks[i]!
+      const { memory } = chunk
+      for (let at = chunk.from; at < chunk.to; at += batchBytesAt(memory, at)) {
+        if (lastOffsetAt(memory, at) < from) continue
+        if (maxTimestampAt(memory, at) >= timestampMs) return baseOffsetAt(memory, at)
+      }
+    }
+    return undefined
+  }
+
+  /** The greatest timestamp at or above `from`. */
+  maxTimestampMs(from: Offset): number {
+    let max = -1
+    for (let i = this.#chunks.length - 1; (this.#chunks[i]?.end ?? -1) > from; i--) {
+      const chunk = this.#chunks[i]!
+      const { memory } = chunk
+      for (let at = chunk.from; at < chunk.to; at += batchBytesAt(memory, at)) {
+        if (lastOffsetAt(memory, at) >= from) max = Math.max(max, maxTimestampAt(memory, at))
+      }
+    }
+    return max
+  }
+
+  /** Bytes at or above `from`, a batch border. */
+  bytesFrom(from: Offset): number {
+    let bytes = 0
+    for (let i = this.#chunks.length - 1; (this.#chunks[i]?.end ?? -1) > from; i--) {
+      const chunk = this.#chunks[i]!
+      bytes += chunk.to - (chunk.base < from ? placeOf(chunk, from) : chunk.from)
+    }
+    return bytes
+  }
+
+  #find(offset: Offset): number | undefined {
+    let low = this.#from
+    let high = this.#chunks.length
+    if (low === high || offset < this.#chunks[low]!.base) return undefined
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if (this.#chunks[middle]!.end <= offset) low = middle + 1
+      else high = middle
+    }
+    return low < this.#chunks.length ? low : undefined
+  }
+}
+
+/** The batches of a chunk that belong into the answer. `whole`: the answer may go on in the next chunk. */
+function partOf(
+  chunk: TailChunk,
+  request: ReadRequest,
+  bytesLeft: number,
+  first: boolean,
+): { at: number; bytes: number; next: Offset; whole: boolean } {
+  const { memory, from, to } = chunk
+  if (chunk.base >= request.from && chunk.end <= request.below && to - from <= bytesLeft) {
+    return { at: from, bytes: to - from, next: chunk.end, whole: true }
+  }
+  const at = (chunk.readAt = placeOfRead(chunk, request.from))
+  let bytes = 0
+  let next = request.from
+  while (at + bytes < to) {
+    const batchAt = at + bytes
+    const batchBytes = batchBytesAt(memory, batchAt)
+    const fits = bytes + batchBytes <= bytesLeft || (first && bytes === 0)
+    if (!fits || baseOffsetAt(memory, batchAt) >= request.below) {
+      return { at, bytes, next, whole: false }
+    }
+    bytes += batchBytes
+    next = asOffset(lastOffsetAt(memory, batchAt) + 1)
+  }
+  return { at, bytes, next, whole: true }
+}
+
+/** Where the first batch lies that ends above `offset`. */
+function placeOfRead({ memory, from, to, readAt }: TailChunk, offset: Offset): number {
+  let at = readAt > from && readAt < to && baseOffsetAt(memory, readAt) <= offset ? readAt : from
+  while (at < to && lastOffsetAt(memory, at) < offset) at += batchBytesAt(memory, at)
+  return at
+}
+
+/** Where the batch at `offset`, a batch border, lies in the chunk's memory. */
+function placeOf({ memory, from, to }: TailChunk, offset: Offset): number {
+  let at = from
+  while (at < to && baseOffsetAt(memory, at) < offset) at += batchBytesAt(memory, at)
+  return at
+}

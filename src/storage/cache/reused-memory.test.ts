@@ -1,0 +1,51 @@
+// The memory of a log's newest batches is used again, but never under a write of the journal.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asOffset } from '../../base/brand.ts'
+import { append, create, found, position, World } from '../testing/world.ts'
+
+/** Every append goes through the journal, which has room for all, and is written back after a second. */
+const JOURNALED = {
+  tailCacheBytes: 0,
+  directBytesMin: 1 << 20,
+  idleWritebackMs: 1000,
+  journalFirstFileBytes: 64 * 1024,
+  journalFileBytes: 64 * 1024,
+  dirtyBytesMax: 1 << 20,
+}
+
+test('a batch that the log start passes in its own frame stays whole until that is written', async () => {
+  const world = new World()
+  const store = await world.open(JOURNALED)
+  const [passed, other] = [create(store, 'a'), create(store, 'b')]
+  await world.do(store.flush())
+  world.disk.holds = ({ operation, path }) => operation === 'write' && path.endsWith('.journal')
+  // The journal writes a batch of this size from where it lies.
+  append(passed, 9000)
+  passed.advanceLogStart(asOffset(1))
+  await world.pass(100)
+  append(other, 9001)
+  world.disk.release()
+  await world.do(store.flush())
+  world.host.kill()
+  const again = await world.open(JOURNALED)
+  assert.deepEqual([found(again, 'a').logStart, found(again, 'b').end.offset], [1, 1])
+})
+
+test('a chunk that a truncation cuts back to what is in the segment is held no longer', async () => {
+  const world = new World()
+  const store = await world.open(JOURNALED)
+  const log = create(store)
+  world.disk.holds = ({ operation, path }) => operation === 'sync' && path.endsWith('.log')
+  for (let i = 0; i < 21; i++) append(log)
+  await world.pass(1500)
+  assert.equal(world.disk.held, 1)
+  append(log)
+  world.disk.release()
+  await world.pass(100)
+  assert.ok(log.memoryStart < 21, 'the last batch shares its chunk with some that were written back')
+  log.truncate(position(1, 21))
+  await world.do(store.flush())
+  assert.equal(store.stats().tailCacheBytes, 0)
+})

@@ -1,0 +1,38 @@
+// A search by time while the tail cache lets go of what it would find.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { append, create, World } from '../testing/world.ts'
+
+const LARGE_LOG = { segmentBytes: 1 << 20, segmentMs: 1_000_000_000, indexIntervalBytes: 1 << 29 }
+
+test('a search by time finds what leaves memory while it reads a file', async () => {
+  const world = new World()
+  const store = await world.open({
+    tailCacheBytes: 40_000,
+    dirtyBytesMax: 1 << 20,
+    queuedBytesMax: 1 << 24,
+    journalBytesMax: 1 << 20,
+  })
+  const log = create(store, 'a', LARGE_LOG)
+  const other = create(store, 'b', LARGE_LOG)
+  for (let i = 0; i < 10; i++) {
+    append(log, 9000, 1000 * (i + 1))
+    await world.do(store.flush())
+    await world.pass(200)
+  }
+  const memoryFrom = log.memoryStart
+  assert.ok(memoryFrom > 0 && memoryFrom < 9)
+  const timestampMs = 1000 * (memoryFrom + 1)
+  assert.equal(await world.do(log.seekTimestamp(timestampMs, log.end.offset)), memoryFrom)
+  world.disk.holds = ({ operation, path }) => operation === 'read' && path.includes('/a.1/')
+  const searching = log.seekTimestamp(timestampMs, log.end.offset)
+  await world.pass(100)
+  assert.equal(world.disk.held, 1)
+  for (let i = 0; i < 2; i++) append(other, 9000)
+  await world.do(store.flush())
+  await world.pass(200)
+  assert.ok(log.memoryStart > memoryFrom)
+  world.disk.release()
+  assert.equal(await world.do(searching), memoryFrom)
+})

@@ -1,0 +1,219 @@
+// Decides when tails are written back to their segments, and bounds the memory that they take.
+//
+// A writeback costs as much CPU time as dozens of small appends, however short the tail, and its fsync delays the journal's. So tails stay
+// in the journal for as long as memory allows, and few are written at a time.
+
+import type { Timer } from '../../env/env.ts'
+import type { LogCommit } from '../journal/commit-group.ts'
+import type { JournalSlots } from '../journal/journal-slots.ts'
+import type { Log } from '../log/log.ts'
+import type { LogFiles } from '../segments/log-files.ts'
+import type { StoreEnv, StoreOptions } from '../options.ts'
+import type { Space } from '../directory/space.ts'
+import { APPEND_OVERHEAD_BYTES } from './tail-cache.ts'
+
+/** Short tails spend their time in trips to the thread pool and not on bytes, so many of them are written at once. */
+const WRITEBACKS_AT_ONCE = 16
+/** Writeback starts when the tails take this share of their limit. */
+const START_SHARE = 3 / 4
+/** A round of writebacks frees this share of the limit. The smaller it is, the longer the other tails can grow. */
+const ROUND_SHARE = 1 / 32
+/** Per `idleWritebackMs`. When a large topic falls idle, its partitions must not occupy the disk all at once. */
+const IDLE_WRITEBACKS_MAX = 64
+/** Its multiples spread evenly over the unit interval. */
+const GOLDEN_RATIO = 0.618034
+
+export interface WritebacksDeps extends Pick<StoreEnv, 'clock' | 'timers'> {
+  readonly options: StoreOptions
+  readonly slots: Pick<JournalSlots, 'bytesSince'>
+  readonly files: LogFiles
+  readonly space: Space
+  readonly logs: () => Iterable<Log>
+  /** The appends that `holdsBackAppends` delayed may go on. */
+  readonly resumeAppends: () => void
+  readonly onError: (error: unknown) => void
+}
+
+export class Writebacks {
+  readonly #deps: WritebacksDeps
+  readonly #queued = new Set<Log>()
+  /** Logs that keep a journal file from being recycled, with whom to tell after their writeback. */
+  readonly #awaited = new Map<Log, () => void>()
+  #running = 0
+  #runningBytes = 0
+  #isHoldingBack = false
+  #idleTimer: Timer | undefined
+  #stopped = false
+
+  constructor(deps: WritebacksDeps) {
+    this.#deps = deps
+  }
+
+  /** After each group commit. */
+  committed(commits: readonly LogCommit[]): void {
+    for (const { log } of commits) {
+      // A tail keeps its size during its writeback, and must not be queued again for that.
+      const isDue = log.state.tailBytes >= this.#tailBytesMax(log)
+      if (isDue && this.#deps.files.canWriteBack(log)) this.#queued.add(log)
+      if (log.state.tailBytes > 0) this.#armIdleTimer()
+    }
+    this.freeMemory()
+  }
+
+  /** Writes tails back if they are near their limit. */
+  freeMemory(): void {
+    if (this.#queued.size === 0) this.#queueRound()
+    this.start()
+  }
+
+  /**
+   * Backpressure: true while producers' appends must stay out of the journal, which delays their acknowledgements. They wait only for a
+   * running writeback, and never on a full disk, where the deletion that frees space may be queued behind them.
+   */
+  holdsBackAppends(): boolean {
+    const isOverLimit = this.#isOverLimit()
+    this.#isHoldingBack ||= isOverLimit
+    return isOverLimit
+  }
+
+  /** Queues a writeback of the log's tail. */
+  request(log: Log): void {
+    this.#queued.add(log)
+    this.start()
+  }
+
+  /** Resolves when the present tails of the logs are in their segments, or can't be written there at the moment. */
+  async flush(logs: readonly Log[]): Promise<void> {
+    if (this.#stopped) return
+    const written = logs.map((log) => {
+      this.#queued.add(log)
+      return new Promise<void>((resolve) => this.#awaited.set(log, resolve))
+    })
+    this.start()
+    await Promise.all(written)
+  }
+
+  /** To be called whenever a log's files may have become free. */
+  start(): void {
+    for (const log of this.#queued) {
+      if (!this.#mayBegin()) break
+      if (log.state.tail.length === 0 || log.dropped) {
+        this.#queued.delete(log)
+        this.#notify(log)
+      } else if (this.#deps.files.canWriteBack(log)) {
+        this.#queued.delete(log)
+        this.#write(log).catch(this.#deps.onError)
+      } else if (log.files.written !== undefined) {
+        // Its extents wait for journal space, so the recycling that makes space must not wait for them here.
+        this.#notify(log)
+      }
+    }
+    if (!this.#isHoldingBack || this.#isOverLimit()) return
+    this.#isHoldingBack = false
+    this.#deps.resumeAppends()
+  }
+
+  /** For a store that accepts nothing any more. Writes back every tail, but begins none after `untilMs`. */
+  async close(untilMs: number): Promise<void> {
+    const { files, clock } = this.#deps
+    this.#stopped = true
+    this.#idleTimer?.cancel()
+    for (const log of this.#awaited.keys()) this.#notify(log)
+    await files.idle()
+    const logs = [...this.#deps.logs()].filter((log) => files.canWriteBack(log)).values()
+    const worker = async (): Promise<void> => {
+      for (const log of logs) {
+        if (clock.monotonicMs() >= untilMs) return
+        await files.writeBack(log)
+      }
+    }
+    await Promise.all(Array.from({ length: WRITEBACKS_AT_ONCE }, worker))
+  }
+
+  #isOverLimit(): boolean {
+    const { space } = this.#deps
+    return this.#running > 0 && space.dirtyBytes > space.backpressureBytes && !space.full
+  }
+
+  /** It differs from log to log: the partitions of a topic fill at the same rate, and would otherwise all be written back together. */
+  #tailBytesMax(log: Log): number {
+    const multiple = (log.incarnation - 1) * GOLDEN_RATIO
+    return this.#deps.options.writebackBytes * (1 - (multiple - Math.floor(multiple)) / 4)
+  }
+
+  async #write(log: Log): Promise<void> {
+    const bytes = memoryOf(log)
+    this.#running++
+    this.#runningBytes += bytes
+    await this.#deps.files.writeBack(log)
+    this.#running--
+    this.#runningBytes -= bytes
+    this.#notify(log)
+    this.start()
+  }
+
+  /** A second writeback is begun only when memory or journal space is short. */
+  #mayBegin(): boolean {
+    const { options, space } = this.#deps
+    if (this.#stopped) return false
+    if (this.#running === 0) return true
+    if (space.dirtyBytes <= this.#targetBytes && this.#awaited.size === 0) return false
+    if (this.#running === 1) return true
+    return this.#running < WRITEBACKS_AT_ONCE && this.#runningBytes < 2 * options.writebackBytes
+  }
+
+  #notify(log: Log): void {
+    this.#awaited.get(log)?.()
+    this.#awaited.delete(log)
+  }
+
+  get #targetBytes(): number {
+    return this.#deps.space.dirtyBytesMax * (START_SHARE - ROUND_SHARE)
+  }
+
+  #queueRound(): void {
+    const { space, files, logs } = this.#deps
+    let bytes = space.dirtyBytes - this.#runningBytes
+    if (bytes <= space.dirtyBytesMax * START_SHARE) return
+    // A log that is being written would keep others from being chosen, and then be written again for a few bytes.
+    for (const log of this.#ranked([...logs()].filter((each) => files.canWriteBack(each)))) {
+      if (bytes <= this.#targetBytes) return
+      bytes -= memoryOf(log)
+      this.#queued.add(log)
+    }
+  }
+
+  /** By size times age. By size alone, the short tails of quiet logs would occupy memory and old journal files indefinitely. */
+  #ranked(logs: readonly Log[]): Log[] {
+    const { slots } = this.#deps
+    return logs
+      .map((log) => ({ log, rank: memoryOf(log) * slots.bytesSince(log.state.tail[0]!) }))
+      .sort((one, other) => other.rank - one.rank)
+      .map(({ log }) => log)
+  }
+
+  #armIdleTimer(): void {
+    if (this.#idleTimer !== undefined || this.#stopped) return
+    this.#idleTimer = this.#deps.timers.after(this.#deps.options.idleWritebackMs, () => {
+      this.#idleTimer = undefined
+      this.#writeBackIdle()
+    })
+  }
+
+  #writeBackIdle(): void {
+    const { clock, options, logs } = this.#deps
+    const nowMs = clock.monotonicMs()
+    const dirty = [...logs()].filter((log) => log.state.tailBytes > 0)
+    // The same sum as the timer's: a difference may round the other way, and cost a whole further interval.
+    const idle = dirty.filter((log) => log.lastCommitMs + options.idleWritebackMs <= nowMs)
+    const chosen = this.#ranked(idle).slice(0, IDLE_WRITEBACKS_MAX)
+    for (const log of chosen) this.#queued.add(log)
+    if (chosen.length < dirty.length) this.#armIdleTimer()
+    this.start()
+  }
+}
+
+/** About what a writeback of the log frees. */
+function memoryOf({ state }: Log): number {
+  return state.tailBytes + state.tail.length * APPEND_OVERHEAD_BYTES
+}

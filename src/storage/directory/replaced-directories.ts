@@ -1,0 +1,100 @@
+// Which data directories took the place of lost ones (law R6), as this node knows it: what comes from an older one counts no more,
+// should a disk turn up again that was given up. Durable before anybody is told.
+
+import { crc32c } from '../../base/crc32c.ts'
+import { generationOf, voterOf } from '../../base/directory-id.ts'
+import type { Disk } from '../../env/disk.ts'
+import { readFileIfThere, writeFileWhole } from '../files.ts'
+import { StoreError } from '../store.ts'
+
+export const REPLACED_FILE = 'replaced.json'
+const FORMAT = 'chronik-replaced'
+const VERSION = 1
+
+export class ReplacedDirectories {
+  readonly #disk: Disk
+  readonly #directory: string
+  readonly #byVoter = new Map<string, string>()
+  #writing: Promise<void> = Promise.resolve()
+
+  private constructor(disk: Disk, directory: string) {
+    this.#disk = disk
+    this.#directory = directory
+  }
+
+  /** Fails with StoreError `corrupt`. */
+  static async open(disk: Disk, directory: string): Promise<ReplacedDirectories> {
+    const found = new ReplacedDirectories(disk, directory)
+    const path = `${directory}/${REPLACED_FILE}`
+    const bytes = await readFileIfThere(disk, path)
+    if (bytes !== undefined) found.#take(parse(new TextDecoder().decode(bytes), path))
+    return found
+  }
+
+  /** The last of each. */
+  get all(): readonly string[] {
+    return [...this.#byVoter.values()]
+  }
+
+  /** The directory that counts for the voter. */
+  current(voter: string): string {
+    return this.#byVoter.get(voter) ?? voter
+  }
+
+  /** Durable when it resolves. What is older than what is known, or as old, changes nothing. */
+  accept(directoryIds: readonly string[]): Promise<void> {
+    const written = this.#writing.then(() => this.#write(directoryIds))
+    // Whoever asked hears of a failure; the next one tries anew.
+    this.#writing = written.catch(() => undefined)
+    return written
+  }
+
+  async #write(directoryIds: readonly string[]): Promise<void> {
+    const merged = new Map(this.#byVoter)
+    merge(merged, directoryIds)
+    const all = [...merged.values()]
+    if (all.join() === this.all.join()) return
+    await writeFileWhole(this.#disk, this.#directory, REPLACED_FILE, encode(all))
+    this.#take(all)
+  }
+
+  #take(directoryIds: readonly string[]): void {
+    merge(this.#byVoter, directoryIds)
+  }
+}
+
+function merge(byVoter: Map<string, string>, directoryIds: readonly string[]): void {
+  for (const id of directoryIds) {
+    const voter = voterOf(id)
+    if (generationOf(id) > generationOf(byVoter.get(voter) ?? voter)) byVoter.set(voter, id)
+  }
+}
+
+function encode(directories: readonly string[]): Uint8Array {
+  const value = { format: FORMAT, version: VERSION, directories, crc: crcOf(directories) }
+  return new TextEncoder().encode(`${JSON.stringify(value)}\n`)
+}
+
+function crcOf(directories: readonly string[]): number {
+  return crc32c(new TextEncoder().encode(`${FORMAT} ${VERSION} ${directories.join()}`))
+}
+
+function parse(text: string, path: string): readonly string[] {
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch {
+    throw new StoreError('corrupt', `${path} can't be read`)
+  }
+  const fields = new Map<string, unknown>(Object.entries(value ?? {}))
+  const version = fields.get('version')
+  if (typeof version === 'number' && version > VERSION) {
+    throw new StoreError('corrupt', `${path} was written by a newer version of Chronik`)
+  }
+  const directories = fields.get('directories')
+  const isList = Array.isArray(directories) && directories.every((id): id is string => typeof id === 'string')
+  if (fields.get('format') !== FORMAT || !isList || fields.get('crc') !== crcOf(directories)) {
+    throw new StoreError('corrupt', `${path} is corrupt: its checksum is wrong`)
+  }
+  return directories
+}

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { StoreError, type LogPriority, type Store, type StoredLog } from '../store.ts'
+import { append, create, found, World } from '../testing/world.ts'
+
+const RESERVE = 200_000
+const OPTIONS = {
+  freeBytesMin: RESERVE,
+  priorityOf: (folder: string) => folder.slice(0, folder.indexOf('.')) as LogPriority,
+}
+
+const isFull = (error: unknown): boolean => error instanceof StoreError && error.code === 'storage-full'
+
+async function opened(): Promise<{ readonly world: World; readonly store: Store }> {
+  const world = new World()
+  world.host.files.capacityBytes = 4 * RESERVE
+  const store = await world.open(OPTIONS)
+  for (const id of ['records', 'offsets', 'metadata']) create(store, id)
+  return { world, store }
+}
+
+/** Until the log refuses; returns the share of the reserve that is free once all is written back. */
+async function fill(world: World, log: StoredLog, payloadBytes: number): Promise<number> {
+  try {
+    for (;;) {
+      append(log, payloadBytes)
+      await world.do(log.settled())
+    }
+  } catch (error) {
+    if (!isFull(error)) throw error
+  }
+  await world.pass(500)
+  return world.host.files.freeBytes / RESERVE
+}
+
+test('producers stop at the reserve, whether their records go through the journal or not', async () => {
+  for (const payloadBytes of [1000, 5000]) {
+    const { world, store } = await opened()
+    const free = await fill(world, found(store, 'records'), payloadBytes)
+    assert.ok(free > 0.95 && free < 1.3, `${free} of the reserve is free`)
+  }
+})
+
+test('offsets use a part of the reserve, and metadata is accepted after them and after a restart', async () => {
+  const { world, store } = await opened()
+  await fill(world, found(store, 'records'), 5000)
+  const free = await fill(world, found(store, 'offsets'), 1000)
+  assert.ok(free > 0.2 && free < 0.5, `${free} of the reserve is free`)
+  world.host.powerCut('lose')
+  const again = await world.open(OPTIONS)
+  assert.ok(again.full)
+  assert.throws(() => append(found(again, 'records')), isFull)
+  append(found(again, 'metadata'))
+  await world.do(again.flush())
+})
+
+test('the output of compaction leaves space for offsets and metadata', async () => {
+  const { world, store } = await opened()
+  const log = found(store, 'records')
+  await fill(world, log, 5000)
+  const sealed = log.segments().slice(0, -1)
+  const range = { from: log.logStart, to: sealed.at(-1)!.endOffset }
+  const rewriter = (await world.do(log.rewriteSegments(range)))!
+  const copy = async (): Promise<void> => {
+    for (let from = range.from; from < range.to;) {
+      const { chunks, next } = await log.read({ from, below: range.to, maxBytes: 1 })
+      await rewriter.write(Buffer.concat(chunks))
+      from = next
+    }
+  }
+  await assert.rejects(world.do(copy()), isFull)
+  assert.ok(world.host.files.freeBytes > RESERVE / 3)
+  append(found(store, 'offsets'))
+})

@@ -1,0 +1,297 @@
+// Decides whether the disk has space for a write. A reserve stays free, so that a node that producers have filled can still change
+// metadata, commit offsets, write snapshots and delete. Each kind of write may use another share of it (`FLOORS`).
+//
+// Space that is *available* is what the file system reports as free, less what this store has written since and what it still owes
+// the disk: accepted bytes that are not in a segment yet, and the journal's missing files.
+
+import type { Disk } from '../../env/disk.ts'
+import type { Clock, LogFields, Logger, Timer, Timers } from '../../env/env.ts'
+import { areControlBatches } from '../../records/markers.ts'
+import type { JournalSlots } from '../journal/journal-slots.ts'
+import type { StoreOptions } from '../options.ts'
+import { StoreError, type LogPriority } from '../store.ts'
+import type { TailCache } from '../cache/tail-cache.ts'
+
+/** `new`: this replica leads. `replicated`: a leader has accepted the bytes already. */
+export type AppendOrigin = 'new' | 'replicated'
+
+/**
+ * The share of the reserve that a write must leave. Followers go further than leaders: a leader commits nothing, not even the start
+ * of its epoch, until they hold what it has accepted, and retention needs that commit.
+ */
+const FLOORS: Readonly<Record<LogPriority, Readonly<Record<AppendOrigin, number>>>> = {
+  records: { new: 1, replicated: 1 / 2 },
+  offsets: { new: 1 / 4, replicated: 1 / 8 },
+  metadata: { new: 0, replicated: 0 },
+}
+/**
+ * A follower that has just become full leaves this share for so many probes. By then its leader has heard of it, and has stopped if it
+ * needs this follower for a majority: the rest of the follower's share is for what the leader had accepted until then.
+ */
+const JUST_FULL = { floor: 7 / 8, probes: 2 } as const
+const REWRITE_FLOORS = { compaction: 3 / 8, repair: 1 / 8 } as const
+export type RewriteKind = keyof typeof REWRITE_FLOORS
+
+/** Of a small file system, the reserve is no more than this share. */
+const RESERVE_SHARE_MAX = 1 / 4
+/** Producers resume once this share of the reserve is available on top of it. */
+const RESUME_MARGIN = 1 / 32
+/** The active file, the next one, and the one that is kept for control records. */
+const JOURNAL_FILES_MIN = 3
+const MANY_LOGS = { from: 2048, factorMax: 4 } as const
+
+/** Markers may use the reserve: uploads and compaction stop at the last stable offset, so a full disk would otherwise stay full. */
+export function priorityOfAppend(ofLog: LogPriority, batches: Uint8Array): LogPriority {
+  return ofLog === 'records' && areControlBatches(batches) ? 'offsets' : ofLog
+}
+
+export interface FileSystemSpace {
+  readonly freeBytes: number
+  readonly reserveBytes: number
+}
+
+export async function measureSpace(disk: Disk, options: StoreOptions): Promise<FileSystemSpace> {
+  const { directory, freeBytesMin } = options
+  const freeBytes = await disk.freeBytes(directory)
+  if (freeBytes * RESERVE_SHARE_MAX >= freeBytesMin) return { freeBytes, reserveBytes: freeBytesMin }
+  const sizeBytes = await disk.sizeBytes(directory)
+  return { freeBytes, reserveBytes: Math.min(freeBytesMin, sizeBytes * RESERVE_SHARE_MAX) }
+}
+
+export interface SpaceDeps {
+  readonly disk: Disk
+  readonly timers: Timers
+  readonly clock: Clock
+  readonly logger: Logger
+  readonly options: StoreOptions
+  readonly slots: JournalSlots
+  readonly cache: Pick<TailCache, 'heldBytes'>
+  readonly logs: { readonly size: number }
+  readonly measured: FileSystemSpace
+  /** After a write failed with ENOSPC: makes room in the journal. True when it has some. */
+  readonly retry: () => Promise<boolean>
+  readonly onError: (error: unknown) => void
+}
+
+export class Space {
+  readonly #deps: SpaceDeps
+  #measured: FileSystemSpace
+  #measuredMs: number
+  /** Since the last measurement began. */
+  #writtenBytes = 0
+  #measuring: Promise<void> | undefined
+  #queuedBytes = 0
+  /** Only the reserve is left. */
+  #isLow = false
+  /** A write failed with ENOSPC: something else has used the reserve. */
+  #isExhausted = false
+  #probe: Timer | undefined
+  /** Since the disk became full. */
+  #probes = 0
+  #closed = false
+
+  constructor(deps: SpaceDeps) {
+    this.#deps = deps
+    this.#measured = deps.measured
+    this.#measuredMs = deps.clock.monotonicMs()
+  }
+
+  /** Whether producers are refused. */
+  get full(): boolean {
+    return this.#isLow || this.#isExhausted
+  }
+
+  get freeBytes(): number {
+    return Math.max(0, this.#measured.freeBytes - this.#writtenBytes)
+  }
+
+  /** The memory of the tails: batches that are in the journal, but not yet in a segment. */
+  get dirtyBytes(): number {
+    return this.#deps.cache.heldBytes - this.#queuedBytes
+  }
+
+  /** Above so many dirty bytes, appends wait. Very many logs get more, or each fsync of a segment would free only a few kilobytes. */
+  get backpressureBytes(): number {
+    const { options, logs } = this.#deps
+    return options.dirtyBytesMax * Math.min(Math.max(1, logs.size / MANY_LOGS.from), MANY_LOGS.factorMax)
+  }
+
+  /**
+   * The bound for tails. It shrinks with the free space, as that for queued bytes does, because other nodes on the same file system
+   * can't see what this one has yet to write.
+   */
+  get dirtyBytesMax(): number {
+    return Math.min(this.#deps.options.dirtyBytesMax, this.#unseenBytesMax)
+  }
+
+  /** Whether the journal may get a file that it could do without. */
+  get mayGrowJournal(): boolean {
+    const { slots, options } = this.#deps
+    if (this.#journalOwedBytes > 0) return this.freeBytes >= 2 * options.journalFileBytes
+    return this.#availableBytes - this.#reserveBytes >= 4 * (slots.bytes + options.journalFileBytes)
+  }
+
+  admits(bytes: number, priority: LogPriority, origin: AppendOrigin): boolean {
+    return this.#refusal(bytes, priority, origin) === undefined
+  }
+
+  /** Throws StoreError `storage-full`. */
+  admit(bytes: number, priority: LogPriority, origin: AppendOrigin): void {
+    const refusal = this.#refusal(bytes, priority, origin)
+    if (refusal !== undefined) throw new StoreError('storage-full', refusal)
+  }
+
+  /** For a segment's second copy, before the bytes are written. Throws StoreError `storage-full`. */
+  admitRewrite(bytes: number, kind: RewriteKind): void {
+    this.refresh()
+    if (!this.#leaves(bytes, REWRITE_FLOORS[kind])) {
+      throw new StoreError('storage-full', `not enough disk space for the ${kind} of a segment`)
+    }
+    this.wrote(bytes)
+  }
+
+  queued(bytes: number): void {
+    this.#queuedBytes += bytes
+  }
+
+  unqueued(bytes: number): void {
+    this.#queuedBytes -= bytes
+  }
+
+  wrote(bytes: number): void {
+    this.#writtenBytes += bytes
+  }
+
+  /** A write failed with ENOSPC. */
+  noteFull(): void {
+    this.#becomeFull({ cause: 'ENOSPC' })
+    this.#isExhausted = true
+  }
+
+  /** Measures free space again if that was long ago, or much has been written since. */
+  refresh(): void {
+    const { clock, options, onError } = this.#deps
+    if (this.#measuring !== undefined || this.#closed) return
+    const isOld = clock.monotonicMs() - this.#measuredMs >= options.probeMs
+    if (isOld || this.#writtenBytes > this.#unseenBytesMax / 2) this.#measure().catch(onError)
+  }
+
+  /** Refuses producers if only the reserve is left. */
+  check(): void {
+    if (!this.#leaves(0, 1)) this.#becomeLow()
+  }
+
+  /**
+   * Frees a spare journal file for a snapshot that found no space: retention can't delete anything without that snapshot. False when
+   * the journal needs all that it has.
+   */
+  async giveUpJournalFile(): Promise<boolean> {
+    const { slots, options } = this.#deps
+    const { active, spares } = slots
+    const activeRoom = active === undefined ? 0 : active.capacity - active.position
+    const canSpare = spares > 2 || (spares === 2 && activeRoom >= options.journalFileBytes / 8)
+    return canSpare && slots.giveUpSpare()
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#probe?.cancel()
+  }
+
+  get #reserveBytes(): number {
+    return this.#measured.reserveBytes
+  }
+
+  get #journalOwedBytes(): number {
+    const { slots, options } = this.#deps
+    return Math.max(0, JOURNAL_FILES_MIN * options.journalFileBytes - slots.bytes)
+  }
+
+  get #availableBytes(): number {
+    // On a very small file system all of the journal's files would leave nothing for records. The next one must always fit.
+    const countedBytesMax = Math.max(this.#reserveBytes / 2, this.#deps.options.journalFileBytes)
+    const journalBytes = Math.min(this.#journalOwedBytes, countedBytesMax)
+    return this.freeBytes - this.#deps.cache.heldBytes - journalBytes
+  }
+
+  get #unseenBytesMax(): number {
+    const reserve = this.#reserveBytes
+    return Math.max((this.freeBytes - reserve) / 4, reserve / 8)
+  }
+
+  #leaves(bytes: number, floor: number): boolean {
+    return this.#availableBytes - bytes >= floor * this.#reserveBytes
+  }
+
+  #refusal(bytes: number, priority: LogPriority, origin: AppendOrigin): string | undefined {
+    const { options, slots } = this.#deps
+    const wanted = this.#queuedBytes + bytes
+    const isProduced = priority === 'records' && origin === 'new'
+    const queuedBytesMax = Math.min(options.queuedBytesMax, isProduced ? this.#unseenBytesMax : Infinity)
+    if (wanted > queuedBytesMax && this.#queuedBytes > 0 && bytes > 0 && priority !== 'metadata') {
+      return `${this.#queuedBytes} bytes are already waiting to be written`
+    }
+    // Unlike the bound above, this one includes each append's overhead, and holds however the tails came to exceed their own.
+    const { heldBytes } = this.#deps.cache
+    if (heldBytes > this.backpressureBytes + options.queuedBytesMax && bytes > 0 && priority !== 'metadata') {
+      return `${heldBytes} bytes in memory are already waiting to be written to segments`
+    }
+    const isOpen = isProduced ? !this.full : !this.#isExhausted
+    // An append that fits into no journal file gets one of its own, besides its place in a segment.
+    const diskBytes = bytes > options.journalFileBytes ? 2 * bytes : bytes
+    if (isOpen && this.#leaves(diskBytes, 1)) return undefined
+    if (isOpen) this.#becomeLow()
+    const isJustFull = priority === 'records' && this.#probes < JUST_FULL.probes
+    const floor = Math.max(FLOORS[priority][origin], isJustFull ? JUST_FULL.floor : 0)
+    if (isOpen && this.#leaves(diskBytes, floor)) return undefined
+    // Journal files are allocated ahead, so topics can be deleted even when the file system has no byte left.
+    if (priority === 'metadata' && slots.dataRoom >= wanted) return undefined
+    return `the disk is full: ${this.freeBytes} bytes are free`
+  }
+
+  #becomeLow(): void {
+    this.#becomeFull({ freeBytes: this.freeBytes, reserveBytes: Math.round(this.#reserveBytes) })
+    this.#isLow = true
+  }
+
+  #becomeFull(fields: LogFields): void {
+    if (this.full) return
+    this.#deps.logger.error('the disk is full: produce requests are rejected until space is freed', {
+      event: 'disk',
+      ...fields,
+    })
+    this.#probes = 0
+    this.#schedule()
+  }
+
+  #measure(): Promise<void> {
+    const { disk, options, clock } = this.#deps
+    if (this.#measuring !== undefined) return this.#measuring
+    const writtenBefore = this.#writtenBytes
+    this.#measuring = measureSpace(disk, options).then((measured) => {
+      this.#measured = measured
+      this.#measuredMs = clock.monotonicMs()
+      this.#writtenBytes -= writtenBefore
+      this.#measuring = undefined
+      this.check()
+    })
+    return this.#measuring
+  }
+
+  #schedule(): void {
+    const { timers, options, onError } = this.#deps
+    if (this.#closed) return
+    this.#probe = timers.after(options.probeMs, () => void this.#tryResume().catch(onError))
+  }
+
+  async #tryResume(): Promise<void> {
+    const { options, retry, logger } = this.#deps
+    await this.#measure()
+    this.#probes++
+    const enough = Math.min(this.#reserveBytes / 4, 2 * options.journalFileBytes)
+    if (this.#isExhausted && this.freeBytes > enough && (await retry())) this.#isExhausted = false
+    this.#isLow = !this.#leaves(0, 1 + RESUME_MARGIN)
+    if (this.full) return this.#schedule()
+    logger.info('disk space is available again', { event: 'disk', freeBytes: this.freeBytes })
+  }
+}

@@ -1,0 +1,33 @@
+// What the indexes in memory are said to take is what they take, whoever uses them at once.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asOffset } from '../../base/brand.ts'
+import { FileCache } from '../segments/file-cache.ts'
+import { IndexStore } from './index-store.ts'
+import { STORE_DEFAULTS } from '../options.ts'
+import { testBatch } from '../testing/batches.ts'
+import { World } from '../testing/world.ts'
+
+test('readers that need the same index at once do not push out all others for ever', async () => {
+  const world = new World()
+  const { disk, log } = world.env
+  await world.do(disk.makeDirectory('/a'))
+  const indexes = new IndexStore(disk, new FileCache(disk, 8), log, STORE_DEFAULTS)
+  const segment = async (base: number, batches: number) => {
+    const parts = Array.from({ length: batches }, (_, i) => testBatch({ baseOffset: base + i, epoch: 1 }))
+    const name = String(base).padStart(20, '0')
+    const file = await world.do(disk.open(`/a/${name}.log`, 'create'))
+    await world.do(file.write(parts, 0))
+    const bytes = parts.reduce((sum, part) => sum + part.length, 0)
+    return { directory: '/a', base: asOffset(base), intervalBytes: 1, bytes }
+  }
+  const large = await segment(0, 6000)
+  const small = [await segment(10_000, 10), await segment(20_000, 10)]
+  // As after a power cut: there are no index files, and many read the same segment.
+  await world.do(Promise.all(Array.from({ length: 100 }, () => indexes.ensure(large, 'times'))))
+  for (const one of small) await world.do(indexes.ensure(one, 'times'))
+  const calls = world.disk.calls.length
+  for (const one of small) await world.do(indexes.ensure(one, 'times'))
+  assert.deepEqual(world.disk.calls.slice(calls), [], 'both are in memory')
+})

@@ -1,0 +1,274 @@
+// The segment indexes in memory. They are caches: written when convenient, fsynced only when sealed or cut, and completed by a scan of
+// the segment where they are missing or short.
+//
+// Invariant: a cached index describes one version of its segment file. Whatever cuts or replaces the file first drops the index from the
+// cache. A scan that is still running then completes an index that is never saved, and that no later reader gets.
+
+import type { Offset } from '../../base/brand.ts'
+import type { Disk } from '../../env/disk.ts'
+import type { Logger } from '../../env/env.ts'
+import type { BatchSummary } from '../../records/batch-header.ts'
+import { scanBatches } from '../segments/batch-scan.ts'
+import type { FileCache } from '../segments/file-cache.ts'
+import { IndexFiles } from './index-files.ts'
+import type { StoreOptions } from '../options.ts'
+import { segmentFile } from '../segments/segment-files.ts'
+import { SegmentIndex } from './segment-index.ts'
+import { StoreError } from '../store.ts'
+
+type IndexLimits = Pick<StoreOptions, 'indexEntriesMax' | 'indexSaveBytes'>
+
+/** So many entries of an active segment wait in memory before they are saved. */
+const PENDING_ENTRIES = 512
+const MISMATCH = 'an index does not match its segment and is rebuilt'
+
+export interface IndexedSegment {
+  readonly directory: string
+  readonly base: Offset
+  readonly bytes: number
+  readonly intervalBytes: number
+}
+
+interface Cached {
+  /** Of the segment file. */
+  readonly path: string
+  readonly directory: string
+  /** It was evicted while its segment was active. It keeps only unsaved entries, and serves no reads. */
+  readonly isWriteOnly: boolean
+  index: SegmentIndex
+  /** Its share of the limit. */
+  counted: number
+  /** The end of the last write to the segment; undefined before the first, and after the seal. */
+  writtenTo?: number | undefined
+  loading?: Promise<void>
+  rebuilding?: Promise<void> | undefined
+  /** A catch-up failed, probably on damage that the next one would meet again. */
+  isStuck?: boolean
+}
+
+export class IndexStore {
+  readonly #segments: FileCache
+  readonly #files: IndexFiles
+  readonly #log: Logger
+  readonly #limits: IndexLimits
+  /** By path, least recently read first. */
+  readonly #cache = new Map<string, Cached>()
+  #entries = 0
+  /** The paths of the active segments whose next write starts a catch-up. One runs at a time, so that they do not evict each other. */
+  readonly #lagging = new Set<string>()
+  #catchingUp: Cached | undefined
+  #isStopping = false
+
+  constructor(disk: Disk, files: FileCache, log: Logger, limits: IndexLimits) {
+    this.#segments = files
+    this.#files = new IndexFiles(disk, files, log)
+    this.#log = log
+    this.#limits = limits
+  }
+
+  /** The batches fill the segment from `position` to its end. True if the index lags behind, and it is time for `catchUp`. */
+  onWritten(segment: IndexedSegment, position: number, batches: readonly BatchSummary[]): boolean {
+    const { indexSaveBytes } = this.#limits
+    const path = pathOf(segment)
+    const cached = position === 0 ? this.#add(segment) : this.#cache.get(path)
+    if (cached !== undefined) cached.writtenTo = segment.bytes
+    if (cached?.index.coveredTo !== position) {
+      const isDue = Math.floor(position / indexSaveBytes) < Math.floor(segment.bytes / indexSaveBytes)
+      if (isDue && cached?.isStuck !== true) this.#lagging.add(path)
+      return this.#catchingUp === undefined && !this.#isStopping && this.#lagging.delete(path)
+    }
+    const { index } = cached
+    for (const batch of batches) index.add(batch, index.coveredTo)
+    this.#count(cached)
+    if (index.pendingEntries >= PENDING_ENTRIES || index.pendingBytes >= indexSaveBytes) {
+      void this.#save(cached)
+    }
+    return false
+  }
+
+  /** Scans an active segment until its index has reached the writes, which keep it current from then on. */
+  async catchUp(segment: IndexedSegment): Promise<void> {
+    const cached = this.#readable(segment)
+    this.#catchingUp = cached
+    cached.writtenTo = segment.bytes
+    try {
+      while (this.#isCurrent(cached) && cached.index.coveredTo < (cached.writtenTo ?? 0)) {
+        await this.ensure({ ...segment, bytes: cached.writtenTo }, 'offsets')
+        if (this.#isStopping) break
+      }
+    } catch (error) {
+      cached.isStuck = true
+      throw error
+    } finally {
+      this.#catchingUp = undefined
+    }
+    await this.#save(cached)
+  }
+
+  /** Ends the running catch-up early, and starts no further one. */
+  stopCatchUps(): void {
+    this.#isStopping = true
+  }
+
+  /** Makes the index files complete and durable; false if they could not be. `scan` allows it to read missing entries from the segment. */
+  async seal(segment: IndexedSegment, options: { readonly scan: boolean }): Promise<boolean> {
+    const path = pathOf(segment)
+    const isComplete = (index: SegmentIndex | undefined): boolean =>
+      index?.coveredTo === segment.bytes && index.hasTimes
+    if (options.scan && !isComplete(this.#cache.get(path)?.index)) {
+      await this.ensure(segment, 'times')
+    }
+    const cached = this.#cache.get(path)
+    if (cached?.index.coveredTo !== segment.bytes) return false
+    cached.writtenTo = undefined
+    cached.index.seal()
+    const { index, directory } = cached
+    const isSaved = await this.#files.save(directory, index)
+    if (cached.isWriteOnly && this.#isCurrent(cached)) this.#drop(path)
+    return isSaved && isComplete(index) && this.#files.sync(directory, segment.base)
+  }
+
+  /** The index, covering what the segment holds at the call. It may cover less if the segment is cut or replaced meanwhile. */
+  async ensure(segment: IndexedSegment, needed: 'offsets' | 'times'): Promise<SegmentIndex> {
+    const cached = this.#readable(segment)
+    try {
+      await cached.loading
+      if (needed === 'times' && !cached.index.hasTimes) {
+        await (cached.rebuilding ??= this.#rebuild(cached, segment))
+      }
+      return await this.#complete(cached, segment)
+    } catch (error) {
+      if (this.#isCurrent(cached) || !(error instanceof StoreError)) throw error
+      // The scan may have been another reader's, up to an end that is gone. This reader finds any real damage itself.
+      return emptyIndex(segment)
+    }
+  }
+
+  /** Durably removes the entries from file position `bytes` on, and then cuts the segment. Reads that need the index wait for both. */
+  cut(directory: string, base: Offset, bytes: number): Promise<void> {
+    this.#drop(pathOf({ directory, base }))
+    return this.#files.cut(directory, base, bytes)
+  }
+
+  /** For a segment that is deleted or replaced. */
+  remove(directory: string, base: Offset): Promise<void> {
+    const path = pathOf({ directory, base })
+    this.#drop(path)
+    this.#lagging.delete(path)
+    return this.#files.remove(directory, base)
+  }
+
+  /** The index turned out to be wrong: the next use scans the segment. */
+  distrust(directory: string, base: Offset): Promise<void> {
+    this.#log.warn(MISMATCH, { directory, base })
+    return this.remove(directory, base)
+  }
+
+  /** It is in the cache before its files are read, so that a cut also drops an index that is still loading. */
+  #readable(segment: IndexedSegment): Cached {
+    const known = this.#cache.get(pathOf(segment))
+    if (known !== undefined && !known.isWriteOnly) {
+      this.#cache.delete(known.path)
+      this.#cache.set(known.path, known)
+      return known
+    }
+    if (known !== undefined) void this.#save(known)
+    const cached = this.#add(segment)
+    cached.writtenTo = known?.index.coveredTo
+    cached.loading = this.#files.load(segment.directory, cached.index, segment.bytes).then(
+      () => this.#count(cached),
+      (error: unknown) => {
+        if (this.#isCurrent(cached)) this.#drop(cached.path)
+        throw error
+      },
+    )
+    return cached
+  }
+
+  async #complete(cached: Cached, segment: IndexedSegment): Promise<SegmentIndex> {
+    const { index } = cached
+    const from = index.coveredTo
+    if (from >= segment.bytes) return index
+    try {
+      const goesOn = (): boolean => !this.#isStopping || cached !== this.#catchingUp
+      await this.#scan(segment, index, goesOn).finally(() => this.#count(cached))
+      return index
+    } catch (error) {
+      if (!(error instanceof StoreError) || from === 0 || !this.#isCurrent(cached)) throw error
+    }
+    // The index file named a position without such a batch. Only a scan from the start can tell whether the segment is damaged.
+    if (cached.index === index) {
+      const { directory, base } = segment
+      this.#log.warn(MISMATCH, { directory, base })
+      cached.index = emptyIndex(segment)
+      await this.#files.remove(directory, base)
+    }
+    return this.#complete(cached, segment)
+  }
+
+  /** Reads go on using the old index until the new one is complete. */
+  async #rebuild(cached: Cached, segment: IndexedSegment): Promise<void> {
+    const index = emptyIndex(segment)
+    await this.#scan(segment, index).finally(() => (cached.rebuilding = undefined))
+    cached.index = index
+    this.#count(cached)
+    await this.#save(cached)
+  }
+
+  /** Several scans may extend one index at once. */
+  #scan(segment: IndexedSegment, index: SegmentIndex, goesOn = (): boolean => true): Promise<void> {
+    const range = { from: index.scanStart, end: segment.bytes, base: segment.base }
+    return this.#segments.use(pathOf(segment), (file) =>
+      scanBatches(file, range, (batch, position) => {
+        if (index.coveredTo === position) index.add(batch, position)
+        return goesOn()
+      }),
+    )
+  }
+
+  async #save(cached: Cached): Promise<void> {
+    if (!this.#isCurrent(cached)) return
+    await this.#files.save(cached.directory, cached.index)
+    if (cached.isWriteOnly) cached.index.forgetSaved()
+  }
+
+  #isCurrent(cached: Cached): boolean {
+    return this.#cache.get(cached.path) === cached
+  }
+
+  #add(segment: IndexedSegment): Cached {
+    const [path, index] = [pathOf(segment), emptyIndex(segment)]
+    const cached = { path, directory: segment.directory, isWriteOnly: false, index, counted: 0 }
+    this.#drop(path)
+    this.#cache.set(path, cached)
+    return cached
+  }
+
+  #count(cached: Cached): void {
+    if (cached.isWriteOnly || !this.#isCurrent(cached)) return
+    this.#entries += cached.index.entries - cached.counted
+    cached.counted = cached.index.entries
+    for (const oldest of this.#cache.values()) {
+      if (this.#entries <= this.#limits.indexEntriesMax) return
+      if (oldest !== cached && oldest !== this.#catchingUp && !oldest.isWriteOnly) this.#evict(oldest)
+    }
+  }
+
+  /** An active segment's index files keep growing, or everything written from now on would have to be scanned. */
+  #evict({ path, directory, index, writtenTo }: Cached): void {
+    this.#drop(path)
+    if (index.coveredTo !== writtenTo) return
+    // A reader may still use the complete index.
+    this.#cache.set(path, { path, directory, isWriteOnly: true, index: index.unsaved(), counted: 0 })
+  }
+
+  #drop(path: string): void {
+    this.#entries -= this.#cache.get(path)?.counted ?? 0
+    this.#cache.delete(path)
+  }
+}
+
+const pathOf = ({ directory, base }: Pick<IndexedSegment, 'directory' | 'base'>): string =>
+  segmentFile(directory, base, 'log')
+
+const emptyIndex = ({ base, intervalBytes }: IndexedSegment): SegmentIndex => new SegmentIndex(base, intervalBytes)

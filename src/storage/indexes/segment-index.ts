@@ -1,0 +1,245 @@
+// The offset and time index of one segment, in Kafka's formats (`.index`: relative last offset int32, position int32 of
+// a batch; `.timeindex`: greatest timestamp so far int64, relative last offset of its batch int32). They are caches that
+// a scan of the segment can rebuild: nothing but speed depends on them, and every entry is checked against the batch it
+// points to when it is used (law R3).
+
+import type { Offset } from '../../base/brand.ts'
+import { int32At, int64At, putInt32, putInt64, type BatchSummary } from '../../records/batch-header.ts'
+
+export const OFFSET_ENTRY_BYTES = 8
+export const TIME_ENTRY_BYTES = 12
+export const RELATIVE_OFFSET_MAX = 0x7fff_ffff
+
+/** A file position, and what the batch there must be. */
+export interface ScanStart {
+  readonly position: number
+  /** The batch's base offset, where it is known. */
+  readonly baseOffset?: number
+  /** Its last offset, where an index names it. */
+  readonly lastOffset?: number
+}
+
+export class SegmentIndex {
+  readonly base: Offset
+  readonly #intervalBytes: number
+  #relative: number[] = []
+  #positions: number[] = []
+  #times: number[] = []
+  #timeRelative: number[] = []
+  /** So many entries precede those in memory. */
+  #forgottenOffsets = 0
+  #forgottenTimes = 0
+  #bytesSinceEntry = 0
+  #maxTimestampMs = -1
+  #maxTimestampRelative = 0
+  #hasTimes = true
+  /** The entry that was dropped so that a scan resumes at its batch. */
+  #dropped: ScanStart | undefined
+  /** The file position up to which batches were taken in. */
+  coveredTo = 0
+  /** How many entries of each are in the files as they stand here. */
+  writtenOffsets = 0
+  writtenTimes = 0
+
+  constructor(base: Offset, intervalBytes: number) {
+    this.base = base
+    this.#intervalBytes = intervalBytes
+  }
+
+  get entries(): number {
+    return this.#forgottenOffsets + this.#relative.length
+  }
+
+  get timeEntries(): number {
+    return this.#forgottenTimes + this.#times.length
+  }
+
+  /** False if only the offset index was loaded. Time entries then need a scan of the whole segment. */
+  get hasTimes(): boolean {
+    return this.#hasTimes
+  }
+
+  get pendingEntries(): number {
+    return this.entries - this.writtenOffsets
+  }
+
+  /** Of the segment, from the first entry that is not in the file. */
+  get pendingBytes(): number {
+    return this.coveredTo - (this.#positions[this.#firstPendingOffset] ?? this.coveredTo)
+  }
+
+  /** Where the scan for the batches above `coveredTo` begins. */
+  get scanStart(): ScanStart {
+    return this.#dropped ?? { position: this.coveredTo }
+  }
+
+  /** Takes in the batch at `position`, which must be `coveredTo`. */
+  add(batch: BatchSummary, position: number): void {
+    const relative = batch.lastOffset - this.base
+    // One append of copied batches may span more offsets than an entry can name. A scan from the last entry finds those batches.
+    const fits = relative <= RELATIVE_OFFSET_MAX
+    if (fits && batch.maxTimestampMs > this.#maxTimestampMs) {
+      this.#maxTimestampMs = batch.maxTimestampMs
+      this.#maxTimestampRelative = relative
+    }
+    if (fits && this.#bytesSinceEntry > this.#intervalBytes) {
+      this.#relative.push(relative)
+      this.#positions.push(position)
+      this.#addTime()
+      this.#bytesSinceEntry = 0
+    }
+    this.#bytesSinceEntry += batch.bytes
+    this.coveredTo = position + batch.bytes
+    this.#dropped = undefined
+  }
+
+  /** The segment takes no more batches: its greatest timestamp gets an entry of its own. */
+  seal(): void {
+    this.#addTime()
+  }
+
+  /** A copy that can be extended and saved like this index, but lacks the saved entries. */
+  unsaved(): SegmentIndex {
+    const copy = new SegmentIndex(this.base, this.#intervalBytes)
+    copy.#takeUnsaved(this)
+    copy.#bytesSinceEntry = this.#bytesSinceEntry
+    copy.#maxTimestampMs = this.#maxTimestampMs
+    copy.#maxTimestampRelative = this.#maxTimestampRelative
+    copy.#hasTimes = this.#hasTimes
+    copy.coveredTo = this.coveredTo
+    return copy
+  }
+
+  /** Frees the saved entries. The index is of no use for look-ups afterwards. */
+  forgetSaved(): void {
+    this.#takeUnsaved(this)
+  }
+
+  #takeUnsaved(source: SegmentIndex): void {
+    const offsets = source.#firstPendingOffset
+    // The last time entry stays, because the next one must exceed it.
+    const times = Math.max(0, source.#firstPendingTime - 1)
+    this.#relative = source.#relative.slice(offsets)
+    this.#positions = source.#positions.slice(offsets)
+    this.#times = source.#times.slice(times)
+    this.#timeRelative = source.#timeRelative.slice(times)
+    this.#forgottenOffsets = source.#forgottenOffsets + offsets
+    this.#forgottenTimes = source.#forgottenTimes + times
+    this.writtenOffsets = source.writtenOffsets
+    this.writtenTimes = source.writtenTimes
+  }
+
+  get #firstPendingOffset(): number {
+    return this.writtenOffsets - this.#forgottenOffsets
+  }
+
+  get #firstPendingTime(): number {
+    return this.writtenTimes - this.#forgottenTimes
+  }
+
+  /** Where to scan from for the batch that holds `offset`. */
+  lookup(offset: Offset): ScanStart {
+    return this.#startAt(lastAtMost(this.#relative, offset - this.base))
+  }
+
+  /** Where to scan from for the first batch with a timestamp of at least `timestampMs`. */
+  lookupTimestamp(timestampMs: number): ScanStart {
+    const i = lastAtMost(this.#times, timestampMs - 1)
+    return this.#startAt(i < 0 ? -1 : lastAtMost(this.#relative, this.#timeRelative[i]!))
+  }
+
+  #startAt(entry: number): ScanStart {
+    if (entry < 0) return { position: 0 }
+    return { position: this.#positions[entry]!, lastOffset: this.base + this.#relative[entry]! }
+  }
+
+  /** The entries of the offset index not yet in its file, encoded. */
+  pendingOffsets(): Uint8Array {
+    const bytes = new Uint8Array(this.pendingEntries * OFFSET_ENTRY_BYTES)
+    for (let i = this.#firstPendingOffset, at = 0; at < bytes.length; i++, at += OFFSET_ENTRY_BYTES) {
+      putInt32(bytes, at, this.#relative[i]!)
+      putInt32(bytes, at + 4, this.#positions[i]!)
+    }
+    return bytes
+  }
+
+  pendingTimes(): Uint8Array {
+    const bytes = new Uint8Array((this.timeEntries - this.writtenTimes) * TIME_ENTRY_BYTES)
+    for (let i = this.#firstPendingTime, at = 0; at < bytes.length; i++, at += TIME_ENTRY_BYTES) {
+      putInt64(bytes, at, this.#times[i]!)
+      putInt32(bytes, at + 8, this.#timeRelative[i]!)
+    }
+    return bytes
+  }
+
+  /**
+   * Takes over what index files say, as far as it is plausible for a segment of `segmentBytes`; entries above the first
+   * implausible one are dropped. So are those above the last timestamp (of two files that were never synced either may
+   * have lost its end) and the last entry of each: a scan from there tells what followed. Without any timestamp, the offset
+   * entries are kept, so that the first read after a crash does not scan the whole segment.
+   */
+  load(offsets: Uint8Array, times: Uint8Array, segmentBytes: number): void {
+    let relative = -1
+    let position = 0
+    for (let at = 0; at + OFFSET_ENTRY_BYTES <= offsets.length; at += OFFSET_ENTRY_BYTES) {
+      const nextRelative = int32At(offsets, at)
+      const nextPosition = int32At(offsets, at + 4)
+      if (nextRelative <= relative || nextPosition <= position) break
+      if (nextPosition >= segmentBytes) break
+      relative = nextRelative
+      position = nextPosition
+      this.#relative.push(relative)
+      this.#positions.push(position)
+    }
+    let time = -1
+    let timeRelative = -1
+    for (let at = 0; at + TIME_ENTRY_BYTES <= times.length; at += TIME_ENTRY_BYTES) {
+      const nextTime = int64At(times, at)
+      const nextRelative = int32At(times, at + 8)
+      if (nextTime <= time || nextRelative <= timeRelative || nextRelative > relative) break
+      time = nextTime
+      timeRelative = nextRelative
+      this.#times.push(time)
+      this.#timeRelative.push(timeRelative)
+    }
+    this.#hasTimes = this.timeEntries > 0 || this.entries === 0
+    const kept = this.#hasTimes ? lastAtMost(this.#relative, timeRelative) + 1 : this.entries
+    this.#relative.length = kept
+    this.#positions.length = kept
+    if (kept > 0) this.#dropLastEntry()
+    this.writtenOffsets = this.entries
+    this.writtenTimes = this.timeEntries
+  }
+
+  /** The last entry goes, and the scan resumes at its batch: how many bytes came before it since the entry is then known. */
+  #dropLastEntry(): void {
+    this.#dropped = this.#startAt(this.entries - 1)
+    const relative = this.#relative.pop()!
+    this.coveredTo = this.#positions.pop()!
+    while (this.timeEntries > 0 && this.#timeRelative.at(-1)! >= relative) {
+      this.#times.pop()
+      this.#timeRelative.pop()
+    }
+    this.#bytesSinceEntry = this.#intervalBytes + 1
+    this.#maxTimestampMs = this.#times.at(-1) ?? -1
+    this.#maxTimestampRelative = this.#timeRelative.at(-1) ?? 0
+  }
+
+  #addTime(): void {
+    if (!this.#hasTimes || this.#maxTimestampMs <= (this.#times.at(-1) ?? -1)) return
+    this.#times.push(this.#maxTimestampMs)
+    this.#timeRelative.push(this.#maxTimestampRelative)
+  }
+}
+
+/** Index of the last element ≤ `value` of an ascending array, or -1. */
+function lastAtMost(values: readonly number[], value: number): number {
+  let low = 0
+  let high = values.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (values[middle]! <= value) low = middle + 1
+    else high = middle
+  }
+  return low - 1
+}

@@ -1,0 +1,118 @@
+// The files of a log's aborted index: `<offset>.txnindex`, and `txnindex.checkpoint`, which lists them. Their contents are opaque here.
+// They describe this replica's bytes, so the checkpoint is deleted durably before an install or a repair brings in another replica's.
+
+import type { Offset } from '../../base/brand.ts'
+import { DiskError, type Disk } from '../../env/disk.ts'
+import type { Host, Logger } from '../../env/env.ts'
+import { isDiskError, readFileIfThere, unlinkIfThere, writeFileWhole } from '../files.ts'
+import { listIfThere } from '../segments/log-files.ts'
+import { TXNINDEX_CHECKPOINT, txnIndexName } from '../segments/segment-files.ts'
+import type { TxnIndexStore, TxnIndexUpdate } from '../store.ts'
+
+export interface TxnIndexFilesOptions {
+  readonly disk: Disk
+  readonly logger: Logger
+  readonly host: Pick<Host, 'fatal'>
+  readonly directory: string
+  /** Makes sure that the log's folder exists. */
+  readonly ready: () => Promise<void>
+  /** False if no earlier process can have left a checkpoint. */
+  readonly mayExist: boolean
+}
+
+export class TxnIndexFiles implements TxnIndexStore {
+  readonly #options: TxnIndexFilesOptions
+  #generation = 0
+  #mayExist: boolean
+  #discarding = 0
+  /** Operations run one at a time, in order. */
+  #last: Promise<unknown> = Promise.resolve()
+
+  constructor(options: TxnIndexFilesOptions) {
+    this.#options = options
+    this.#mayExist = options.mayExist
+  }
+
+  get generation(): number {
+    return this.#generation
+  }
+
+  /** A discarded checkpoint may still be on disk. */
+  get isDiscarding(): boolean {
+    return this.#discarding > 0
+  }
+
+  readCheckpoint(): Promise<Uint8Array | undefined> {
+    return this.#enqueue(() => this.#read(TXNINDEX_CHECKPOINT))
+  }
+
+  readFile(base: Offset): Promise<Uint8Array | undefined> {
+    return this.#read(txnIndexName(base))
+  }
+
+  save(update: TxnIndexUpdate): Promise<boolean> {
+    this.#mayExist = true
+    return this.#enqueue(() => this.#write(update))
+  }
+
+  discard(): Promise<void> {
+    this.#generation++
+    if (!this.#mayExist && !this.isDiscarding) return Promise.resolve()
+    this.#mayExist = false
+    this.#discarding++
+    const { disk, directory, host } = this.#options
+    return this.#enqueue(async () => {
+      try {
+        await unlinkIfThere(disk, `${directory}/${TXNINDEX_CHECKPOINT}`)
+        await disk.syncDirectory(directory)
+      } catch (error) {
+        if (!isDiskError(error, 'ENOENT')) host.fatal('an index file could not be deleted', error)
+      }
+      this.#discarding--
+    })
+  }
+
+  async idle(): Promise<void> {
+    await this.#last
+  }
+
+  #enqueue<T>(operation: () => Promise<T>): Promise<T> {
+    const result = this.#last.then(operation)
+    // The caller gets the failure; later operations still run.
+    this.#last = result.catch(() => undefined)
+    return result
+  }
+
+  async #read(name: string): Promise<Uint8Array | undefined> {
+    const { disk, directory, logger } = this.#options
+    try {
+      return await readFileIfThere(disk, `${directory}/${name}`)
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      logger.warn('an index file could not be read', { directory, name, why: error.code })
+      return undefined
+    }
+  }
+
+  async #write({ generation, changed, kept, checkpoint }: TxnIndexUpdate): Promise<boolean> {
+    if (generation !== this.#generation) return false
+    const { disk, directory, logger, ready } = this.#options
+    try {
+      await ready()
+      for (const { base, bytes } of changed) {
+        await writeFileWhole(disk, directory, txnIndexName(base), bytes)
+      }
+      await writeFileWhole(disk, directory, TXNINDEX_CHECKPOINT, checkpoint)
+      const names = new Set(kept.map(txnIndexName))
+      for (const name of (await listIfThere(disk, directory)) ?? []) {
+        const isObsolete = /^\d{20}\.txnindex(\.tmp)?$/.test(name) && !names.has(name)
+        if (isObsolete) await unlinkIfThere(disk, `${directory}/${name}`)
+      }
+      return true
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error
+      logger.warn('the aborted index could not be written', { directory, why: error.code })
+      return false
+    }
+  }
+}

@@ -1,0 +1,226 @@
+// The checkpoint: the node's state as of one LSN, and where the journal goes on from there. Replaced as a whole (temporary
+// file, sync, rename, directory sync), so there is always one that is whole. Tails that are in the journal only are
+// recorded by their place there.
+//
+// Format: "CHCP", version u16, 0 u16, body bytes u32, CRC-32C of the body u32, body.
+
+import { assert } from '../../base/assert.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import { asLogId, asOffset } from '../../base/brand.ts'
+import { EpochTable } from '../../base/epoch-table.ts'
+import type { Disk } from '../../env/disk.ts'
+import { ByteReader, ByteWriter, FormatError, NewerFormatError } from '../byte-io.ts'
+import { readFileIfThere, writeFileWhole } from '../files.ts'
+import type { Generation } from './journal-frame.ts'
+import { decodeConfig, readDescriptor, encodeConfig, writeDescriptor, NO_DESCRIPTOR } from './journal-record.ts'
+import { LogState } from './log-state.ts'
+import { NodeState } from './node-state.ts'
+import { storedPiece, type Piece } from '../cache/piece.ts'
+import { decodeEpochs, decodeHardState, encodeEpochs, encodeHardState } from './raft-fields.ts'
+
+export const CHECKPOINT_FILE = 'checkpoint'
+/** 2: descriptors, `suspect`, the highest removed tombstone, revisions of segments. */
+const PLAIN_VERSION = 2
+/** 3: what was released, since level 6 of formats. Written only where nothing else says where a log begins on this disk. */
+const RELEASED_VERSION = 3
+/** 4: voters of epoch starts, floors and tombstones, since feature level 12. Written only where there is one of them. */
+const VERSION = 4
+const MAGIC = 0x43484350
+const HEAD_BYTES = 16
+const LOG_BYTES_USUALLY = 512
+/** A segment takes a little less. */
+const PIECE_BYTES = 52
+
+/** Where the journal continues after the checkpoint. */
+export interface JournalCursor {
+  readonly generation: Generation
+  /** LSN of the next frame. */
+  readonly nextLsn: number
+  /** CRC of the frame before it; 0 at the start of a generation. */
+  readonly previousCrc: number
+  /** The next frame is at this place, or the first one of the following file. */
+  readonly sequence: number
+  readonly position: number
+}
+
+export interface Checkpoint {
+  readonly cursor: JournalCursor
+  readonly state: NodeState
+}
+
+/** The lowest version that can hold the state. */
+function versionOf({ logs, tombstones }: NodeState): number {
+  let version = tombstones.size > 0 ? VERSION : PLAIN_VERSION
+  for (const log of logs.values()) {
+    if (log.voters !== undefined || log.hardState.floor !== undefined) return VERSION
+    if (log.beginsInside) version = Math.max(version, RELEASED_VERSION)
+  }
+  return version
+}
+
+export function encodeCheckpoint(checkpoint: Checkpoint): Uint8Array {
+  const { cursor, state } = checkpoint
+  const body = new ByteWriter(estimatedBytes(state))
+  // The head is filled in last.
+  body.bytes(new Uint8Array(HEAD_BYTES))
+  const version = versionOf(state)
+  body.u32(cursor.generation.number)
+  body.u32(cursor.generation.salt)
+  body.i64(cursor.nextLsn)
+  body.u32(cursor.previousCrc)
+  body.i64(cursor.sequence)
+  body.i64(cursor.position)
+  body.i64(state.nextIncarnation)
+  body.u32(state.logs.size)
+  for (const log of state.logs.values()) encodeLog(body, log, version)
+  if (version >= 4) body.u32(state.tombstones.size)
+  for (const [id, tombstone] of state.tombstones) {
+    body.string(id)
+    encodeHardState(body, tombstone)
+  }
+  const bytes = body.view()
+  const head = new ByteWriter(HEAD_BYTES)
+  head.u32(MAGIC)
+  head.u16(version)
+  head.u16(0)
+  head.u32(bytes.length - HEAD_BYTES)
+  head.u32(crc32c(bytes.subarray(HEAD_BYTES)))
+  bytes.set(head.view())
+  return bytes
+}
+
+/** A checkpoint may have megabytes, and a buffer that grows to that size leaves as much garbage again. */
+function estimatedBytes({ logs }: NodeState): number {
+  let bytes = LOG_BYTES_USUALLY
+  for (const { tail, segments } of logs.values())
+    bytes += LOG_BYTES_USUALLY + (tail.length + segments.length) * PIECE_BYTES
+  return bytes
+}
+
+/** Throws FormatError on damage and on a newer version. */
+export function decodeCheckpoint(bytes: Uint8Array): Checkpoint {
+  const head = new ByteReader(bytes)
+  if (head.u32() !== MAGIC) throw new FormatError('not a checkpoint')
+  const version = head.u16()
+  if (version > VERSION) {
+    throw new NewerFormatError(`checkpoint version ${version} is newer than ${VERSION}, the newest known here`)
+  }
+  head.u16()
+  const bodyBytes = head.u32()
+  const crc = head.u32()
+  const bodyView = head.bytes(bodyBytes)
+  if (crc32c(bodyView) !== crc) throw new FormatError('checkpoint fails its CRC')
+  const body = new ByteReader(bodyView)
+  const cursor = {
+    generation: { number: body.u32(), salt: body.u32() },
+    nextLsn: body.i64(),
+    previousCrc: body.u32(),
+    sequence: body.i64(),
+    position: body.i64(),
+  }
+  const state = new NodeState()
+  state.nextIncarnation = body.i64()
+  for (let n = body.u32(); n > 0; n--) {
+    const log = decodeLog(body, version)
+    state.logs.set(log.incarnation, log)
+  }
+  for (let n = version >= 4 ? body.u32() : 0; n > 0; n--) {
+    state.tombstones.set(asLogId(body.string()), decodeHardState(body, true))
+  }
+  return { cursor, state }
+}
+
+function encodeLog(out: ByteWriter, log: LogState, version: number): void {
+  out.i64(log.incarnation)
+  out.string(log.id)
+  out.string(log.directory)
+  encodeConfig(out, log.config)
+  writeDescriptor(out, log.descriptor)
+  encodeHardState(out, log.hardState)
+  out.i64(log.logStart)
+  out.i64(log.endOffset)
+  out.i64(log.tombstonesRemovedBelow)
+  if (version >= 3) out.i64(log.released)
+  encodeEpochs(out, log.epochs.entries, version >= 4)
+  out.u32(log.segments.length)
+  for (const segment of log.segments) {
+    out.i64(segment.baseOffset)
+    out.i64(segment.endOffset)
+    out.i64(segment.bytes)
+    out.i64(segment.maxTimestampMs)
+    out.i64(segment.firstTimestampMs)
+    out.i64(segment.revision)
+    out.u8(segment.indexed ? 1 : 0)
+  }
+  out.u32(log.tail.length)
+  for (const piece of log.tail) encodePiece(out, piece)
+}
+
+function encodePiece(out: ByteWriter, piece: Piece): void {
+  assert(piece.blobBytes > 0, 'a journaled piece has its place')
+  out.i64(piece.base)
+  out.i64(piece.end)
+  out.u32(piece.bytes)
+  out.i64(piece.maxTimestampMs)
+  out.i64(piece.sequence)
+  out.i64(piece.position)
+  out.u32(piece.blobBytes)
+  out.u32(piece.blobCrc)
+}
+
+function decodeLog(input: ByteReader, version: number): LogState {
+  const old = version < 2
+  const log = new LogState({
+    incarnation: input.i64(),
+    id: asLogId(input.string()),
+    directory: input.string(),
+    config: decodeConfig(input),
+    descriptor: old ? NO_DESCRIPTOR : readDescriptor(input),
+  })
+  log.hardState = decodeHardState(input, !old)
+  log.logStart = asOffset(input.i64())
+  log.endOffset = asOffset(input.i64())
+  if (!old) log.tombstonesRemovedBelow = asOffset(input.i64())
+  if (version >= 3) log.released = asOffset(input.i64())
+  log.epochs = new EpochTable(decodeEpochs(input, version >= 4))
+  for (let n = input.u32(); n > 0; n--) {
+    log.segments.push({
+      baseOffset: asOffset(input.i64()),
+      endOffset: asOffset(input.i64()),
+      bytes: input.i64(),
+      maxTimestampMs: input.i64(),
+      firstTimestampMs: input.i64(),
+      revision: old ? 0 : input.i64(),
+      indexed: input.u8() === 1,
+    })
+  }
+  for (let n = input.u32(); n > 0; n--) {
+    const piece = decodePiece(input)
+    log.tail.push(piece)
+    log.tailBytes += piece.bytes
+  }
+  return log
+}
+
+function decodePiece(input: ByteReader): Piece {
+  return storedPiece(
+    { base: asOffset(input.i64()), end: asOffset(input.i64()), bytes: input.u32(), maxTimestampMs: input.i64() },
+    { sequence: input.i64(), position: input.i64(), bytes: input.u32(), crc: input.u32() },
+  )
+}
+
+/** Undefined when there is none. Throws FormatError on damage. */
+export async function readCheckpoint(disk: Disk, directory: string): Promise<Checkpoint | undefined> {
+  const bytes = await readFileIfThere(disk, `${directory}/${CHECKPOINT_FILE}`)
+  return bytes === undefined ? undefined : decodeCheckpoint(bytes)
+}
+
+/** Durable when it returns. `beforeRename` is awaited once the new file is whole: what the state relies on must be durable. */
+export async function writeCheckpoint(
+  disk: Disk,
+  directory: string,
+  bytes: Uint8Array,
+  beforeRename: () => Promise<void>,
+): Promise<void> {
+  await writeFileWhole(disk, directory, CHECKPOINT_FILE, bytes, beforeRename)
+}

@@ -1,0 +1,373 @@
+// The commit cycle: takes what the logs accepted into the journal, one group at a time, and tells them when it is durable.
+//
+// Order (laws R3, R4): per log, changes are journaled in the order in which they were accepted, hard state aside, which
+// may go ahead. State is applied when a record is put into a frame; the frame's sync makes it durable. A log's large
+// appends are written to its segment first; their extents, and whatever the log accepted after them, go into a later
+// frame. A truncation takes everything that the log accepted after it into the same frame (law R1). A floor is
+// journaled no later than the install that needs it, and a tombstone together with its drop and with the next creation (law R7).
+
+import { asOffset } from '../../base/brand.ts'
+import { crc32c } from '../../base/crc32c.ts'
+import type { Env } from '../../env/env.ts'
+import { CommitGroup, type LogCommit } from './commit-group.ts'
+import type { JournalWriter } from './journal-writer.ts'
+import { RECORD_BYTES_MAX } from './journal-record.ts'
+import { compoundBytes, FILES_FOLLOW, isAsItWas, opBytes } from './op-rules.ts'
+import type { JournalSlots } from './journal-slots.ts'
+import type { Log } from '../log/log.ts'
+import type { AppendOp, InstallOp, QueuedOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
+import type { NodeState } from './node-state.ts'
+import { dataOf } from '../cache/piece.ts'
+import { crcOfBatches } from '../segments/segment-writer.ts'
+
+/** What the committer leaves to others: everything that touches segment files. */
+export interface CommitHooks {
+  /** Writes the appends, and what of the log is in the journal only, to segments. */
+  writeDirect(log: Log, appends: readonly AppendOp[]): void
+  /** Finds `keptBytes` for the truncation in the segment file, then wakes the log. */
+  resolveCut(log: Log, op: TruncateOp): void
+  /** Bytes left the queue of accepted ones. */
+  unqueued(bytes: number): void
+  /** There is no place for data, or not for this frame at all; `bytes` is what was wanted. */
+  journalFull(bytes: number): void
+  /** Truncations, installs, log starts and drops that are durable now: files may follow. */
+  filesMayFollow(log: Log): void
+  /** Whether producers' appends must wait for memory. `roomChanged` ends the wait. */
+  holdsBackAppends(): boolean
+  /** After each group. */
+  committed(commits: readonly LogCommit[]): void
+}
+
+export class Committer {
+  readonly #clock: Env['clock']
+  readonly #timers: Env['timers']
+  readonly #writer: JournalWriter
+  readonly #slots: JournalSlots
+  readonly #state: NodeState
+  readonly #hooks: CommitHooks
+  readonly #groupBytesMax: number
+  readonly #directBytesMin: number
+  #ready: Log[] = []
+  /** Logs with changes that have no place in the journal at the moment. */
+  readonly #stalled = new Set<Log>()
+  #scheduled = false
+  #running = false
+  readonly #onError: (error: unknown) => void
+
+  constructor(deps: {
+    readonly clock: Env['clock']
+    readonly timers: Env['timers']
+    readonly writer: JournalWriter
+    readonly slots: JournalSlots
+    readonly state: NodeState
+    readonly hooks: CommitHooks
+    readonly groupBytesMax: number
+    readonly directBytesMin: number
+    readonly onError: (error: unknown) => void
+  }) {
+    this.#clock = deps.clock
+    this.#timers = deps.timers
+    this.#writer = deps.writer
+    this.#slots = deps.slots
+    this.#state = deps.state
+    this.#hooks = deps.hooks
+    this.#groupBytesMax = deps.groupBytesMax
+    this.#directBytesMin = deps.directBytesMin
+    this.#onError = deps.onError
+  }
+
+  wake(log: Log): void {
+    if (log.queue.schedule()) this.#ready.push(log)
+    if (this.#running || this.#scheduled) return
+    this.#scheduled = true
+    this.#timers.soon(() => {
+      this.#scheduled = false
+      this.#run().catch(this.#onError)
+    })
+  }
+
+  /** There may be a place for what was stalled. */
+  roomChanged(): void {
+    const stalled = [...this.#stalled]
+    this.#stalled.clear()
+    for (const log of stalled) this.wake(log)
+  }
+
+  async #run(): Promise<void> {
+    if (this.#running) return
+    this.#running = true
+    try {
+      while (this.#ready.length > 0) {
+        const group = this.#gather()
+        if (group.frame.records > 0) await this.#writer.commit(group.frame)
+        else if (group.markers.length === 0) continue
+        this.#settle(group)
+      }
+    } finally {
+      this.#running = false
+    }
+  }
+
+  #gather(): CommitGroup {
+    const group = new CommitGroup(this.#writer.frame(), this.#state)
+    const isHeldBack = this.#hooks.holdsBackAppends()
+    const logs = this.#ready
+    this.#ready = []
+    for (const log of logs) {
+      log.queue.unschedule()
+      if (this.#takeExtents(group, log) && this.#takeCopies(group, log)) {
+        const moved = log.queue.finishMove()
+        if (moved !== undefined) group.markers.push(...moved)
+        this.#takeQueue(group, log, isHeldBack)
+      }
+      this.#takeHardState(group, log)
+    }
+    return group
+  }
+
+  /** Takes changes until one has to wait. */
+  #takeQueue(group: CommitGroup, log: Log, isHeldBack: boolean): void {
+    const { queue, files } = log
+    let compound = false
+    for (let op = queue.first; op !== undefined && !files.isDirect; op = queue.first) {
+      if (op.kind === 'append' && !compound) {
+        if (!this.#takeAppends(group, log, isHeldBack)) return
+        continue
+      }
+      if (FILES_FOLLOW[op.kind] && (files.isBusy || files.isSwapping)) return
+      if (op.kind === 'truncate' && !this.#resolved(log)) return
+      if (op.kind === 'install' && log.txnIndex.isDiscarding) return
+      if (op.kind === 'create' && !op.isFree()) return
+      const opened: boolean = compound || op.kind === 'truncate'
+      if (op.kind === 'truncate' && !this.#hasPlace(group, log, compoundBytes(log))) return
+      if (!opened && op.kind !== 'marker' && !this.#hasPlace(group, log, opBytes(log, op))) return
+      queue.shift()
+      if (op.kind === 'replace') this.#takeReplace(group, log, op, compound)
+      else this.#take(group, log, op)
+      compound = opened
+    }
+  }
+
+  /** The appends at the queue's front. False if what follows them has to wait. */
+  #takeAppends(group: CommitGroup, log: Log, isHeldBack: boolean): boolean {
+    const { queue } = log
+    if (this.#goesDirect(log)) {
+      if (!log.files.isBusy) this.#hooks.writeDirect(log, queue.takeAppends())
+      return false
+    }
+    if (isHeldBack && log.priority === 'records') {
+      this.#stalled.add(log)
+      return false
+    }
+    for (let op = queue.first; op?.kind === 'append'; op = queue.first) {
+      const bytes = group.frame.bytesWith(RECORD_BYTES_MAX, op.piece.bytes)
+      const isGroupFull = group.frame.records > 0 && bytes > this.#groupBytesMax
+      if (isGroupFull || !this.#slots.fits(bytes, false)) {
+        this.#postpone(group, log, bytes)
+        return false
+      }
+      queue.shift()
+      this.#takeAppend(group, log, op)
+    }
+    return true
+  }
+
+  #take(group: CommitGroup, log: Log, op: Exclude<QueuedOp, ReplaceOp>): void {
+    const { incarnation } = log
+    switch (op.kind) {
+      case 'create':
+        group.add(log, log.state.createRecord)
+        log.noteCreateJournaled()
+        if (op.hasTombstone) this.#addHardState(group, log)
+        return
+      case 'append':
+        this.#takeAppend(group, log, op)
+        return
+      case 'epoch-start':
+        group.add(log, { type: 'epoch-start', incarnation, ...op.entry })
+        break
+      case 'truncate':
+        this.#takeTruncate(group, log, op)
+        // All that is left of a chunk may be in the segment, and no writeback may follow.
+        log.tail.letGo(log.cleanBelow)
+        break
+      case 'install':
+        this.#takeInstall(group, log, op)
+        break
+      case 'log-start':
+      case 'release':
+        this.#noteRemoved(log, op.offset)
+        group.add(log, { type: op.kind, incarnation, offset: op.offset })
+        // What was in the journal only may have gone with it.
+        log.tail.letGo(log.cleanBelow)
+        this.#filesFollow(group, log)
+        break
+      case 'drop':
+        if (op.tombstone !== undefined) {
+          group.add(log, { type: 'tombstone', incarnation, hardState: op.tombstone })
+        }
+        group.add(log, { type: 'drop', incarnation })
+        this.#filesFollow(group, log)
+        log.noteDropJournaled()
+        return
+      case 'marker':
+        group.markers.push(op.reached)
+        return
+    }
+    group.mark(log, op)
+  }
+
+  #takeAppend(group: CommitGroup, log: Log, op: AppendOp): void {
+    const { piece } = op
+    const data = dataOf(piece)
+    group.addAppend(log, piece, data, op.checked ? crcOfBatches(data) : crc32c(data))
+    group.mark(log, op)
+    this.#hooks.unqueued(piece.bytes)
+  }
+
+  #takeTruncate(group: CommitGroup, log: Log, op: TruncateOp): void {
+    const { offset, epoch } = op.to
+    const { state } = log
+    const keptBytes = op.keptBytes ?? state.keptBytes(offset) ?? 0
+    if (offset < state.fileEnd) {
+      for (const segment of state.segments) {
+        if (segment.baseOffset >= offset) log.files.planRemoval(segment.baseOffset)
+        else if (segment.endOffset > offset) log.files.planCut(segment.baseOffset)
+      }
+      this.#filesFollow(group, log)
+    }
+    group.add(log, { type: 'truncate', incarnation: log.incarnation, epoch, offset, keptBytes })
+  }
+
+  #takeInstall(group: CommitGroup, log: Log, op: InstallOp): void {
+    if (log.queue.hardState?.floor !== undefined) this.#addHardState(group, log)
+    for (const segment of log.state.segments) log.files.planRemoval(segment.baseOffset)
+    this.#filesFollow(group, log)
+    const { logStart, begin = logStart, epochs, tombstonesRemovedBelow = asOffset(0) } = op.to
+    const above = begin > logStart ? { begin } : {}
+    const { incarnation } = log
+    group.add(log, { type: 'install', incarnation, logStart, ...above, epochs, tombstonesRemovedBelow })
+  }
+
+  /** Behind a truncation in one frame it is left out: what the truncation's place was found in is the old file. */
+  #takeReplace(group: CommitGroup, log: Log, op: ReplaceOp, compound: boolean): void {
+    const first = op.replaced[0]
+    const last = op.replaced.at(-1)
+    if (compound || first === undefined || last === undefined || !isAsItWas(log, op)) {
+      op.done(false)
+      return
+    }
+    for (const { baseOffset } of op.replaced.slice(1)) log.files.planRemoval(baseOffset)
+    log.files.planSwap(first.baseOffset, op)
+    this.#filesFollow(group, log)
+    const { revision, bytes, crc, maxTimestampMs, tombstonesRemovedBelow } = op
+    group.add(log, {
+      type: 'replace',
+      incarnation: log.incarnation,
+      base: first.baseOffset,
+      end: last.endOffset,
+      revision,
+      bytes,
+      crc,
+      maxTimestampMs,
+      tombstonesRemovedBelow,
+    })
+  }
+
+  #noteRemoved(log: Log, offset: number): void {
+    for (const segment of log.state.segments) {
+      if (segment.endOffset <= offset) log.files.planRemoval(segment.baseOffset)
+    }
+  }
+
+  #filesFollow(group: CommitGroup, log: Log): void {
+    log.files.blockUntil(this.#writer.nextLsn)
+    group.touch(log).changesFiles = true
+  }
+
+  #takeExtents(group: CommitGroup, log: Log): boolean {
+    const { written } = log.files
+    if (written === undefined) return true
+    if (!this.#hasPlace(group, log, [written.extents.length * RECORD_BYTES_MAX, 0])) return false
+    for (const extent of written.extents) {
+      const epoch = log.state.epochs.last
+      group.add(log, { type: 'extent', incarnation: log.incarnation, epoch, ...extent })
+    }
+    if (log.files.isRollWanted) log.state.roll()
+    log.files.extentsJournaled()
+    if (written.mark !== undefined) group.mark(log, written.mark)
+    log.tail.markClean(log.cleanBelow)
+    return true
+  }
+
+  /** Copies of pieces so that an older journal file can go; they are control, or a full journal could not be emptied. */
+  #takeCopies(group: CommitGroup, log: Log): boolean {
+    const { copyUpTo } = log.queue
+    if (copyUpTo === 0) return true
+    for (const piece of log.state.tail) {
+      if (piece.sequence > copyUpTo) continue
+      if (!this.#hasPlace(group, log, [RECORD_BYTES_MAX, piece.bytes])) return false
+      const data = dataOf(piece)
+      group.addCopy(log, piece, data, crc32c(data))
+    }
+    return true
+  }
+
+  #takeHardState(group: CommitGroup, log: Log): void {
+    if (log.queue.hardState === undefined || !log.created) return
+    if (this.#hasPlace(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
+  }
+
+  #addHardState(group: CommitGroup, log: Log): void {
+    const hardState = log.queue.takeHardState()
+    if (hardState === undefined) return
+    group.add(log, { type: 'hard-state', incarnation: log.incarnation, hardState })
+    group.touch(log).hardState = hardState
+  }
+
+  /** Enough new bytes to be written to the segment at once, and nothing in the way. */
+  #goesDirect(log: Log): boolean {
+    if (log.files.isJournalOnly || log.files.barrierLsn > this.#writer.durableLsn) return false
+    return log.queue.startsWithAppends(this.#directBytesMin)
+  }
+
+  /** Whether every truncation of the queue knows where it cuts: they go into one frame with what lies between them. */
+  #resolved(log: Log): boolean {
+    let cutTo: number = log.state.fileEnd
+    for (const op of log.queue) {
+      // What comes after it cuts nothing that is there now.
+      if (op.kind === 'install') return true
+      if (op.kind !== 'truncate' || op.to.offset >= cutTo) continue
+      cutTo = op.to.offset
+      if (op.keptBytes !== undefined || log.state.keptBytes(op.to.offset) !== undefined) continue
+      this.#hooks.resolveCut(log, op)
+      return false
+    }
+    return true
+  }
+
+  /** Whether the frame can take so many more bytes of control records and their data. If not, the log is postponed. */
+  #hasPlace(group: CommitGroup, log: Log, [metaBytes, dataBytes]: readonly [number, number]): boolean {
+    const bytes = group.frame.bytesWith(metaBytes, dataBytes)
+    if (this.#slots.fits(bytes, true)) return true
+    this.#postpone(group, log, bytes)
+    return false
+  }
+
+  #postpone(group: CommitGroup, log: Log, frameBytes: number): void {
+    // A frame that has records is written first: what does not fit behind it may fit into the next file.
+    if (group.frame.records > 0) return this.wake(log)
+    this.#stalled.add(log)
+    this.#hooks.journalFull(frameBytes)
+  }
+
+  #settle(group: CommitGroup): void {
+    const nowMs = this.#clock.monotonicMs()
+    for (const commit of group.commits) {
+      commit.log.endCommit(commit, nowMs)
+      if (commit.changesFiles) this.#hooks.filesMayFollow(commit.log)
+    }
+    for (const reached of group.markers) reached()
+    this.#hooks.committed(group.commits)
+  }
+}

@@ -1,0 +1,231 @@
+// Writes frames, one at a time: the next only after the sync of the last returned (law R4). A failed write or sync ends
+// the process: what the disk holds is then unknown.
+
+import { assert } from '../../base/assert.ts'
+import type { DiskFile } from '../../env/disk.ts'
+import type { Host } from '../../env/env.ts'
+import { ByteWriter } from '../byte-io.ts'
+import type { JournalCursor } from './checkpoint.ts'
+import {
+  encodeFrameHead,
+  encodeSlotHead,
+  FRAME_HEAD_BYTES,
+  frameBytes,
+  type Generation,
+  SLOT_HEAD_BYTES,
+} from './journal-frame.ts'
+import { encodeBytes, encodeRecord, type BytesRecord, type JournalRecord } from './journal-record.ts'
+import type { JournalSlots } from './journal-slots.ts'
+import type { Piece } from '../cache/piece.ts'
+import type { JournalMetrics } from '../storage-metrics.ts'
+
+/** Blobs up to this size are copied into one buffer with the records; larger ones are written from where they lie. */
+const COPY_BYTES_MAX = 8 * 1024
+/** Enough for a full group. */
+const STAGING_KEPT_BYTES = 8 * 1024 * 1024
+
+interface Blob {
+  readonly piece: Piece
+  readonly data: Uint8Array
+}
+
+/** The records of one commit group, in order; the blobs of its appends and copies, in the same order. */
+export class Frame {
+  readonly #meta: ByteWriter
+  readonly blobs: Blob[] = []
+  records = 0
+  dataBytes = 0
+
+  constructor(meta: ByteWriter) {
+    this.#meta = meta
+    meta.reset()
+  }
+
+  get meta(): Uint8Array {
+    return this.#meta.view()
+  }
+
+  get bytes(): number {
+    return frameBytes(this.#meta.length, this.dataBytes)
+  }
+
+  /** The size it would have with `metaBytes` and `dataBytes` more. */
+  bytesWith(metaBytes: number, dataBytes: number): number {
+    return frameBytes(this.#meta.length + metaBytes, this.dataBytes + dataBytes)
+  }
+
+  add(record: JournalRecord): void {
+    encodeRecord(this.#meta, record)
+    this.records++
+  }
+
+  /** `data` and `crc` are the piece's. It gets its position when the frame is written. */
+  addPiece(type: BytesRecord['type'], incarnation: number, piece: Piece, data: Uint8Array, crc: number): void {
+    const { base, end, maxTimestampMs, bytes } = piece
+    encodeBytes(this.#meta, { type, incarnation, base, end, maxTimestampMs, bytes, crc })
+    this.records++
+    piece.blobBytes = bytes
+    piece.blobCrc = crc
+    this.blobs.push({ piece, data })
+    this.dataBytes += bytes
+  }
+}
+
+export class JournalWriter {
+  readonly #slots: JournalSlots
+  readonly #host: Host
+  readonly #generation: Generation
+  #nextLsn: number
+  #previousCrc = 0
+  #durableLsn: number
+  #busy = false
+  #staging = new Uint8Array(0)
+  readonly #meta = new ByteWriter(4096)
+  readonly #startSequence: number
+  readonly #metrics: JournalMetrics | undefined
+  readonly #waiting: { readonly lsn: number; readonly resolve: () => void }[] = []
+  syncs = 0
+
+  constructor(
+    slots: JournalSlots,
+    host: Host,
+    start: { readonly generation: Generation; readonly nextLsn: number },
+    metrics?: JournalMetrics,
+  ) {
+    this.#metrics = metrics
+    this.#slots = slots
+    this.#host = host
+    this.#generation = start.generation
+    this.#nextLsn = start.nextLsn
+    this.#durableLsn = start.nextLsn - 1
+    this.#startSequence = slots.nextSequence - 1
+  }
+
+  get nextLsn(): number {
+    return this.#nextLsn
+  }
+
+  get durableLsn(): number {
+    return this.#durableLsn
+  }
+
+  /** An empty frame to fill; only one at a time. */
+  frame(): Frame {
+    return new Frame(this.#meta)
+  }
+
+  /** Where the frame after the last one begun will be. */
+  cursor(): JournalCursor {
+    const active = this.#slots.active
+    return {
+      generation: this.#generation,
+      nextLsn: this.#nextLsn,
+      previousCrc: this.#previousCrc,
+      sequence: active?.sequence ?? this.#startSequence,
+      position: active?.position ?? SLOT_HEAD_BYTES,
+    }
+  }
+
+  /** Resolves once every frame up to `lsn` is durable. */
+  async whenDurable(lsn: number): Promise<void> {
+    if (this.#durableLsn >= lsn) return
+    await new Promise<void>((resolve) => this.#waiting.push({ lsn, resolve }))
+  }
+
+  /** The frame's pieces have their places when it returns its promise, which settles when the frame is durable. */
+  commit(frame: Frame): Promise<void> {
+    assert(!this.#busy, 'one group at a time')
+    this.#busy = true
+    const { bytes, meta } = frame
+    this.#metrics?.began(bytes)
+    const { slot, begun } = this.#slots.place(bytes)
+    const lsn = this.#nextLsn++
+    const head = encodeFrameHead(
+      {
+        dataBytes: frame.dataBytes,
+        records: frame.records,
+        generation: this.#generation,
+        lsn,
+        previousCrc: this.#previousCrc,
+      },
+      meta,
+    )
+    this.#previousCrc = head.crc
+    const at = slot.position
+    this.#place(frame, slot.sequence, at + FRAME_HEAD_BYTES + meta.length)
+    slot.position += bytes
+    const slotHead = begun
+      ? encodeSlotHead({
+          generation: this.#generation,
+          sequence: slot.sequence,
+          capacity: slot.capacity,
+          firstLsn: lsn,
+        })
+      : undefined
+    const chunks = this.#chunks(frame, { slotHead, head: head.bytes, meta })
+    return this.#write(slot.file, chunks, begun ? 0 : at, lsn)
+  }
+
+  async #write(
+    file: Pick<DiskFile, 'writeDurably'>,
+    chunks: readonly Uint8Array[],
+    position: number,
+    lsn: number,
+  ): Promise<void> {
+    try {
+      await file.writeDurably(chunks, position)
+    } catch (error) {
+      this.#host.fatal('the journal could not be written and synced', error)
+    }
+    this.#metrics?.synced()
+    this.syncs++
+    this.#durableLsn = lsn
+    this.#busy = false
+    while ((this.#waiting[0]?.lsn ?? Infinity) <= lsn) this.#waiting.shift()!.resolve()
+    if (this.#staging.length > STAGING_KEPT_BYTES) this.#staging = new Uint8Array(0)
+  }
+
+  #place(frame: Frame, sequence: number, dataAt: number): void {
+    let position = dataAt
+    for (const { piece } of frame.blobs) {
+      piece.sequence = sequence
+      piece.position = position
+      position += piece.blobBytes
+    }
+  }
+
+  /** The frame as it goes to disk: small parts copied together, large blobs as they are. */
+  #chunks(
+    frame: Frame,
+    { slotHead, head, meta }: { slotHead: Uint8Array | undefined; head: Uint8Array; meta: Uint8Array },
+  ): Uint8Array[] {
+    const padding = frame.bytes - FRAME_HEAD_BYTES - meta.length - frame.dataBytes
+    let small = SLOT_HEAD_BYTES + head.length + meta.length + padding
+    for (const { data } of frame.blobs) if (data.length <= COPY_BYTES_MAX) small += data.length
+    if (this.#staging.length < small) this.#staging = new Uint8Array(2 * small)
+    const staging = this.#staging
+    const chunks: Uint8Array[] = []
+    let from = 0
+    let to = 0
+    const copy = (bytes: Uint8Array): void => {
+      staging.set(bytes, to)
+      to += bytes.length
+    }
+    if (slotHead !== undefined) copy(slotHead)
+    copy(head)
+    copy(meta)
+    for (const { data } of frame.blobs) {
+      if (data.length <= COPY_BYTES_MAX) {
+        copy(data)
+        continue
+      }
+      if (to > from) chunks.push(staging.subarray(from, to))
+      from = to
+      chunks.push(data)
+    }
+    staging.fill(0, to, to + padding)
+    to += padding
+    if (to > from) chunks.push(staging.subarray(from, to))
+    return chunks
+  }
+}

@@ -1,0 +1,22 @@
+// What remains of a removed replica (law R7): the hard state that it starts from if it is created on this directory again.
+
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { StoredHardState } from '../store.ts'
+
+/** The state that keeps the promises of both: the later term with its vote, and the higher floor. */
+export function stricterTombstone(
+  stored: StoredHardState | undefined,
+  given: StoredHardState | undefined,
+): StoredHardState | undefined {
+  if (stored === undefined || given === undefined) return stored ?? given
+  const term = Math.max(stored.term, given.term)
+  const votedFor = [stored, given].find((state) => state.term === term && state.votedFor !== undefined)?.votedFor
+  const floor = higher(stored.floor, given.floor)
+  const state = { term, votedFor, suspect: stored.suspect || given.suspect }
+  return floor === undefined ? state : { ...state, floor }
+}
+
+function higher(a: Position | undefined, b: Position | undefined): Position | undefined {
+  if (a === undefined || b === undefined) return a ?? b
+  return comparePositions(a, b) >= 0 ? a : b
+}

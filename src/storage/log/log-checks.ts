@@ -1,0 +1,56 @@
+// What must hold of a change before a log accepts it: a log that is none can't be mended later.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { NO_EPOCH } from '../../base/epoch-table.ts'
+import type { Position } from '../../base/position.ts'
+import { type BatchSummary, leaderEpochAt } from '../../records/batch-header.ts'
+import type { StoredInstall, StoredLog } from '../store.ts'
+
+type AcceptedLog = Pick<StoredLog, 'end' | 'logStart' | 'localStart' | 'epochs'>
+
+export function checkContiguous(log: AcceptedLog, batches: Uint8Array, summary: readonly BatchSummary[]): void {
+  const { end } = log
+  assert(end.epoch !== NO_EPOCH, 'an append needs an epoch')
+  assert(summary.length > 0, 'an append has batches')
+  let next = startOf(log, summary[0]!)
+  let bytes = 0
+  for (const batch of summary) {
+    assert(batch.baseOffset === next, () => `batch at ${batch.baseOffset}, the end is ${next}`)
+    assert(batch.lastOffset >= batch.baseOffset, () => `empty batch at ${batch.baseOffset}`)
+    next = asOffset(batch.lastOffset + 1)
+    const epoch = leaderEpochAt(batches, bytes)
+    assert(epoch === end.epoch, () => `batch of epoch ${epoch} in epoch ${end.epoch}`)
+    bytes += batch.bytes
+  }
+  assert(bytes === batches.length, () => `summary of ${bytes} bytes for ${batches.length}`)
+}
+
+/** The log end; but after an install the first batch may be the one inside of which the log starts. */
+function startOf({ end: { offset: end }, logStart }: AcceptedLog, first: BatchSummary): Offset {
+  const { baseOffset, lastOffset } = first
+  const straddles = end === logStart && baseOffset < end && lastOffset >= end
+  return straddles ? baseOffset : end
+}
+
+/** What stays must be a log: the epoch's own start at or below the offset, the next one's not below it. */
+export function checkCut({ end, logStart, localStart, epochs }: AcceptedLog, to: Position): void {
+  assert(to.offset >= localStart, () => `truncation to ${to.offset} below the local start`)
+  assert(to.offset <= end.offset, () => `truncation to ${to.offset} above the end`)
+  const above = epochs.entries.find((entry) => entry.epoch > to.epoch)
+  const kept = epochs.entries.findLast((entry) => entry.epoch <= to.epoch)
+  assert(above === undefined || to.offset <= above.start, () => `epoch ${to.epoch} ended before ${to.offset}`)
+  assert(
+    kept === undefined ? to.offset === logStart : to.offset >= kept.start,
+    () => `epoch ${to.epoch} starts after ${to.offset}`,
+  )
+}
+
+export function checkInstall({ logStart, begin = logStart, epochs }: StoredInstall): void {
+  assert(logStart >= 0 && begin >= logStart, () => `install at ${logStart}, ${begin}`)
+  const last = epochs.at(-1)
+  assert((last?.start ?? 0) <= begin, () => `epoch ${last?.epoch} starts above ${begin}`)
+  const first = epochs[0]?.start ?? Infinity
+  // Readers may ask elsewhere for what lies between, and then for its epochs.
+  assert(begin === logStart || first <= logStart, () => `no epoch at the log start ${logStart}`)
+}

@@ -1,0 +1,121 @@
+// What one log has for the journal: its accepted changes in order, its hard state, and a request to copy its tail forward.
+//
+// The changes are a linked list, because the queue of a busy log runs empty after almost every append, and an array would then allocate
+// a new backing store each time.
+
+import type { AppendOp, QueuedOp } from './log-op.ts'
+import type { StoredHardState } from '../store.ts'
+
+interface Link {
+  readonly op: QueuedOp
+  next: Link | undefined
+}
+
+export class LogQueue {
+  #first: Link | undefined
+  #last: Link | undefined
+  #hardState: StoredHardState | undefined
+  #copyUpTo = 0
+  #onMoved: (() => void)[] | undefined
+  #isScheduled = false
+
+  get first(): QueuedOp | undefined {
+    return this.#first?.op
+  }
+
+  *[Symbol.iterator](): Generator<QueuedOp> {
+    for (let link = this.#first; link !== undefined; link = link.next) yield link.op
+  }
+
+  push(op: QueuedOp): void {
+    const link = { op, next: undefined }
+    if (this.#last === undefined) this.#first = link
+    else this.#last.next = link
+    this.#last = link
+  }
+
+  shift(): void {
+    this.#first = this.#first?.next
+    if (this.#first === undefined) this.#last = undefined
+  }
+
+  takeAll(): QueuedOp[] {
+    const all = [...this]
+    this.#first = undefined
+    this.#last = undefined
+    return all
+  }
+
+  /** Whether the appends at the front of the queue have at least so many bytes together. */
+  startsWithAppends(bytesMin: number): boolean {
+    let bytes = 0
+    for (let link = this.#first; link?.op.kind === 'append'; link = link.next) {
+      bytes += link.op.piece.bytes
+      if (bytes >= bytesMin) return true
+    }
+    return false
+  }
+
+  /** Removes the appends at the front of the queue. */
+  takeAppends(): AppendOp[] {
+    const appends: AppendOp[] = []
+    for (let op = this.first; op?.kind === 'append'; op = this.first) {
+      appends.push(op)
+      this.shift()
+    }
+    return appends
+  }
+
+  /** Undoes `takeAppends`. */
+  putBack(appends: readonly AppendOp[]): void {
+    for (const op of [...appends, ...this.takeAll()]) this.push(op)
+  }
+
+  /** The accepted hard state, until it is journaled. It may overtake the changes. */
+  get hardState(): StoredHardState | undefined {
+    return this.#hardState
+  }
+
+  putHardState(state: StoredHardState): void {
+    this.#hardState = state
+  }
+
+  takeHardState(): StoredHardState | undefined {
+    const state = this.#hardState
+    this.#hardState = undefined
+    return state
+  }
+
+  /** Pieces in journal files up to this sequence number are to be copied forward; 0 if none are. */
+  get copyUpTo(): number {
+    return this.#copyUpTo
+  }
+
+  requestCopies(upToSequence: number): void {
+    this.#copyUpTo = upToSequence
+  }
+
+  /** Calls back once the requested copies and the waiting extents are durable, even if the changes are blocked. */
+  whenMoved(callback: () => void): void {
+    this.#onMoved = [...(this.#onMoved ?? []), callback]
+  }
+
+  /** The copies and extents are in a frame. Returns the callbacks of `whenMoved`. */
+  finishMove(): readonly (() => void)[] | undefined {
+    const callbacks = this.#onMoved
+    this.#copyUpTo = 0
+    this.#onMoved = undefined
+    return callbacks
+  }
+
+  /** False if the log is on the committer's list already. */
+  schedule(): boolean {
+    if (this.#isScheduled) return false
+    this.#isScheduled = true
+    return true
+  }
+
+  unschedule(): void {
+    this.#isScheduled = false
+  }
+}

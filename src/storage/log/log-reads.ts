@@ -1,0 +1,348 @@
+// Reads of one log: from memory at once, otherwise from a segment file; timestamps; the list of segments as accepted.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { baseOffsetAt, batchBytesAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
+import { fillerBatch, isFillerAt } from '../../records/filler.ts'
+import type { IndexedSegment } from '../indexes/index-store.ts'
+import type { Log } from './log.ts'
+import type { SegmentState } from '../journal/log-state.ts'
+import type { NextReads } from '../cache/next-reads.ts'
+import type { FileRead, ReadHint } from '../segments/read-batches.ts'
+import { isDamage, type SegmentReader } from '../segments/segment-reader.ts'
+import type { SegmentDamage } from '../recovery/find-damage.ts'
+import { StoreError, type ReadRequest, type SegmentInfo, type StoredBytes } from '../store.ts'
+
+const HINTS_PER_LOG = 8
+const HINTS_MAX = 4096
+
+export class LogReads {
+  readonly #reader: SegmentReader
+  readonly #next: NextReads
+  /** Where sequential readers continue, newest last. Forgotten with every truncation. */
+  readonly #hints = new Map<Log, { readonly truncations: number; readonly hints: ReadHint[] }>()
+
+  constructor(reader: SegmentReader, next: NextReads) {
+    this.#next = next
+    this.#reader = reader
+  }
+
+  read(log: Log, request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+    if (log.dropped) throw new StoreError('closed', `log ${log.id} was dropped`)
+    const { from } = request
+    if (from < log.logStart || from > log.end.offset) {
+      throw new StoreError(
+        'offset-out-of-range',
+        `offset ${from} is outside ${log.logStart} … ${log.end.offset} of ${log.id}`,
+      )
+    }
+    if (from < log.localStart) {
+      throw new StoreError(
+        'not-local',
+        `offset ${from} of ${log.id} is below the local log start offset ${log.localStart}`,
+      )
+    }
+    const below = request.below < log.end.offset ? request.below : log.end.offset
+    if (from >= below) return { chunks: [], bytes: 0, next: from }
+    const bounded = { from, below, maxBytes: request.maxBytes }
+    const inMemory = log.tail.read(bounded)
+    if (inMemory !== undefined) return fillerFrom(from, inMemory)
+    const damage = log.damages.at(from)
+    if (damage !== undefined) throw damaged(log, damage)
+    return this.#readFile(log, bounded).then((read) => fillerFrom(from, read))
+  }
+
+  async seekTimestamp(log: Log, timestampMs: number, below: Offset): Promise<Offset | undefined> {
+    for (;;) {
+      const { truncations } = log
+      const memoryFrom = log.memoryStart
+      // Before anything is waited for: what leaves memory meanwhile is looked for in no file.
+      const inMemory = log.tail.seekTimestamp(timestampMs, asOffset(log.localStart))
+      let found: Offset | undefined
+      for (const segment of log.state.segments.slice()) {
+        if (segment.maxTimestampMs < timestampMs || segment.baseOffset >= memoryFrom) continue
+        if (segment.endOffset <= log.localStart || segment.baseOffset >= log.cleanBelow) continue
+        const swap = log.files.swapOf(segment.baseOffset)
+        if (swap !== undefined) {
+          await swap
+          break
+        }
+        found = await this.#seekIn(log, segment, timestampMs)
+        if (found !== undefined || log.truncations !== truncations) break
+      }
+      if (log.dropped) throw new StoreError('closed', `log ${log.id} was dropped`)
+      if (log.truncations !== truncations) continue
+      if (found === undefined || found >= memoryFrom) found = inMemory
+      if (found === undefined || found >= below) return undefined
+      return found < log.localStart ? asOffset(log.localStart) : found
+    }
+  }
+
+  /** Undefined also where the log was cut or dropped, or its local start moved, meanwhile: then it says nothing. */
+  async #seekIn(
+    log: Log,
+    segment: SegmentState,
+    timestampMs: number,
+    above?: SegmentDamage,
+  ): Promise<Offset | undefined> {
+    const { truncations } = log
+    const isCut = cutSince(log, segment)
+    const changed = (): boolean => log.truncations !== truncations || log.dropped || segment.endOffset <= log.localStart
+    const known = log.damages.ofSegment(segment.baseOffset)
+    // What lies below the local start is healed by nobody, and in nobody's way.
+    if (known !== undefined && known.to > log.localStart) throw damaged(log, known)
+    try {
+      return await this.#reader.seekTimestamp(
+        indexed(log, segment),
+        timestampMs,
+        asOffset(log.localStart),
+        above ?? known,
+      )
+    } catch (error) {
+      if (changed()) return undefined
+      if (!isDamage(error)) throw error
+      const found = await this.#findDamage(log, segment)
+      if (changed()) return undefined
+      if (isCut()) return this.#seekIn(log, segment, timestampMs)
+      if (found === undefined || above !== undefined) throw corrupt(log, segment, error)
+      if (found.to <= log.localStart && known === undefined) {
+        return this.#seekIn(log, segment, timestampMs)
+      }
+      if (found.from < log.cleanBelow) throw damaged(log, found)
+      if (found.from === segment.baseOffset) return undefined
+      return this.#seekIn(log, segment, timestampMs, found)
+    }
+  }
+
+  /** The sum over `segments`, which would visit every batch of the tail for its timestamp. */
+  bytes(log: Log): number {
+    const inFiles = segmentsInFiles(log)
+    const last = inFiles.at(-1)
+    const filesEnd = last === undefined ? log.localStart : Math.min(last.endOffset, log.cleanBelow)
+    const unwritten = log.tail.bytesFrom(asOffset(filesEnd))
+    return inFiles.reduce((sum, { bytes }) => sum + bytes, unwritten)
+  }
+
+  segments(log: Log): readonly SegmentInfo[] {
+    const end = log.end.offset
+    const clean = log.cleanBelow
+    const list: { -readonly [K in keyof SegmentInfo]: SegmentInfo[K] }[] = []
+    let isRolled = false
+    for (const segment of segmentsInFiles(log)) {
+      const endOffset = segment.endOffset < clean ? segment.endOffset : clean
+      const { baseOffset, bytes, maxTimestampMs, firstTimestampMs, writtenMs } = segment
+      const written = writtenMs === undefined ? {} : { writtenMs }
+      list.push({ baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs, ...written })
+      isRolled = segment.rolled === true
+    }
+    const last = list.at(-1)
+    const filesEnd = last?.endOffset ?? asOffset(log.localStart)
+    const unwritten = log.tail.bytesFrom(filesEnd)
+    if (last === undefined || isRolled) {
+      const maxTimestampMs = log.tail.maxTimestampMs(filesEnd)
+      return [...list, { baseOffset: filesEnd, endOffset: end, bytes: unwritten, maxTimestampMs }]
+    }
+    last.endOffset = end
+    last.bytes += unwritten
+    if (unwritten > 0) {
+      delete last.writtenMs
+      last.maxTimestampMs = Math.max(last.maxTimestampMs, log.tail.maxTimestampMs(filesEnd))
+    }
+    return list
+  }
+
+  forget(log: Log): void {
+    this.#hints.delete(log)
+  }
+
+  close(): void {
+    this.#next.close()
+  }
+
+  async #readFile(log: Log, request: ReadRequest): Promise<StoredBytes> {
+    for (;;) {
+      const memoryFrom = log.memoryStart
+      const below = request.below < memoryFrom ? request.below : memoryFrom
+      const segment = segmentAt(log.state.segments, request.from)
+      if (segment === undefined) {
+        throw new StoreError('corrupt', `offset ${request.from} of ${log.id} is in no segment`)
+      }
+      const wanted = { from: request.from, below: asOffset(below), maxBytes: request.maxBytes }
+      // Its file is about to be another one.
+      const swap = log.files.swapOf(segment.baseOffset)
+      if (swap !== undefined) await swap
+      else {
+        const result = await this.#tryRead(log, segment, wanted)
+        if (result !== undefined) return result
+      }
+      // The log was cut or its start moved meanwhile: what was asked may be answered otherwise now.
+      const again = this.read(log, request)
+      if (!(again instanceof Promise)) return again
+      return again
+    }
+  }
+
+  /** `above`: what is bad of the segment, none of it the log's any more. */
+  async #tryRead(
+    log: Log,
+    segment: SegmentState,
+    request: ReadRequest,
+    above?: SegmentDamage,
+  ): Promise<StoredBytes | undefined> {
+    const changed = changedSince(log, segment, request.from)
+    const damage = log.damages.ofSegment(segment.baseOffset)
+    try {
+      const hint = this.#hint(log, segment, request.from)
+      const how = { hint, damage: damage ?? above }
+      const goesOn = hint !== undefined && how.damage === undefined
+      const ahead = goesOn ? await this.#next.take(hint, request) : undefined
+      if (changed()) return undefined
+      const result = ahead ?? (await this.#reader.read(indexed(log, segment), request, how))
+      if (changed()) return undefined
+      checkEpochs(log, result.read)
+      this.#remember(log, result.hint)
+      if (goesOn) this.#readAhead(log, segment, request, result)
+      return result.read
+    } catch (error) {
+      if (changed()) return undefined
+      if (!isDamage(error)) throw error
+      const found = await this.#findDamage(log, segment)
+      if (changed()) return undefined
+      if (found !== undefined && found.from >= log.cleanBelow && above === undefined) {
+        return this.#tryRead(log, segment, request, found)
+      }
+      // Where nothing new was found, whatever it is, reading again would not help.
+      if (log.damages.ofSegment(segment.baseOffset) === damage) throw corrupt(log, segment, error)
+      return undefined
+    }
+  }
+
+  /** The reader has asked for `asked`, and got `last`. */
+  #readAhead(log: Log, segment: SegmentState, asked: ReadRequest, last: FileRead): void {
+    const request = { ...asked, from: last.read.next }
+    if (request.from >= request.below || request.from >= segment.endOffset) return
+    this.#next.begin(last.hint, {
+      request,
+      // A batch comes whole, however little was asked for.
+      bytes: Math.max(request.maxBytes, last.read.bytes),
+      read: () => this.#reader.readAt(indexed(log, segment), request, last.hint),
+      isStale: changedSince(log, segment, request.from),
+    })
+  }
+
+  /** Looks through the whole segment; what it finds of the log is noted, and told to whoever listens. */
+  async #findDamage(log: Log, segment: SegmentState): Promise<SegmentDamage | undefined> {
+    const { truncations } = log
+    const { baseOffset, endOffset, bytes } = segment
+    const isCut = cutSince(log, segment)
+    const found = await this.#reader.findDamage(log.path, {
+      base: baseOffset,
+      end: endOffset,
+      bytes,
+      // Below the local start a filler may stand for more than its epoch.
+      epochAt: (offset) => {
+        return offset < log.localStart || offset >= log.cleanBelow ? undefined : log.epochs.epochAt(offset)
+      },
+    })
+    if (found === undefined || log.truncations !== truncations || log.dropped) return undefined
+    // Part of what was looked through is not there any more, and others may be in its place.
+    if (isCut()) return undefined
+    log.noteDamage(found)
+    return found
+  }
+
+  #hint(log: Log, segment: SegmentState, offset: Offset): ReadHint | undefined {
+    const known = this.#hints.get(log)
+    if (known === undefined || known.truncations !== log.truncations) return undefined
+    return known.hints.findLast((hint) => hint.offset === offset && hint.segment === segment.baseOffset)
+  }
+
+  #remember(log: Log, hint: ReadHint): void {
+    let known = this.#hints.get(log)
+    if (known === undefined || known.truncations !== log.truncations) {
+      known = { truncations: log.truncations, hints: [] }
+    }
+    known.hints.push(hint)
+    if (known.hints.length > HINTS_PER_LOG) known.hints.shift()
+    this.#hints.delete(log)
+    this.#hints.set(log, known)
+    if (this.#hints.size <= HINTS_MAX) return
+    for (const oldest of this.#hints.keys()) {
+      this.#hints.delete(oldest)
+      return
+    }
+  }
+}
+
+export function indexed(log: Log, segment: Pick<SegmentState, 'baseOffset' | 'bytes'>): IndexedSegment {
+  return {
+    directory: log.path,
+    base: segment.baseOffset,
+    bytes: segment.bytes,
+    intervalBytes: log.config.indexIntervalBytes,
+  }
+}
+
+/** Tells whether what is read of the segment from `from` on, beginning now, may no longer be the log's. */
+function changedSince(log: Log, segment: SegmentState, from: Offset): () => boolean {
+  const { truncations } = log
+  const isCut = cutSince(log, segment)
+  return () => log.truncations !== truncations || isCut() || log.dropped || from < log.localStart
+}
+
+/** Tells whether a truncation that was accepted before the call has reached the segment's file since. */
+function cutSince(log: Log, segment: SegmentState): () => boolean {
+  const { bytes, endOffset } = segment
+  const clean = log.cleanBelow
+  return () => segment.bytes < bytes || (endOffset > clean && log.cleanBelow !== clean)
+}
+
+/**
+ * A filler may stand for offsets of several batches that were once there, and a follower may end at the border of two of
+ * them: it gets one from there on.
+ */
+function fillerFrom(from: Offset, read: StoredBytes): StoredBytes {
+  const first = read.chunks[0]
+  if (first === undefined || baseOffsetAt(first, 0) >= from || !isFillerAt(first, 0)) return read
+  const filler = fillerBatch(from, lastOffsetAt(first, 0), leaderEpochAt(first, 0))
+  const rest = first.subarray(batchBytesAt(first, 0))
+  const chunks = [filler, ...(rest.length > 0 ? [rest] : []), ...read.chunks.slice(1)]
+  return { ...read, chunks }
+}
+
+function damaged(log: Log, { from, to }: SegmentDamage): StoreError {
+  return new StoreError('corrupt', `offsets ${from} … ${to} of ${log.id} are damaged`)
+}
+
+function corrupt(log: Log, segment: SegmentState, error: unknown): StoreError {
+  if (error instanceof StoreError) return error
+  return new StoreError('corrupt', `segment ${segment.baseOffset} of ${log.id}: ${String(error)}`)
+}
+
+/**
+ * The leader epoch lies outside a batch's CRC; the epoch table says what it must be (law R1), but not below the local start, where
+ * a filler may begin that stands for more than its epoch.
+ */
+function checkEpochs(log: Log, read: StoredBytes): void {
+  for (const chunk of read.chunks) {
+    for (const at of batchesIn(chunk)) {
+      if (leaderEpochAt(chunk, at) === log.epochs.epochAt(lastOffsetAt(chunk, at))) continue
+      const offset = baseOffsetAt(chunk, at)
+      throw new StoreError('corrupt', `the batch at offset ${offset} of ${log.id} has a wrong leader epoch`)
+    }
+  }
+}
+
+function segmentAt(segments: readonly SegmentState[], offset: Offset): SegmentState | undefined {
+  let low = 0
+  let high = segments.length
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (segments[middle]!.endOffset <= offset) low = middle + 1
+    else high = middle
+  }
+  return segments[low]
+}
+
+function segmentsInFiles({ state, localStart, cleanBelow }: Log): SegmentState[] {
+  return state.segments.filter(({ baseOffset, endOffset }) => endOffset > localStart && baseOffset < cleanBelow)
+}

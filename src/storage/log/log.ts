@@ -1,0 +1,453 @@
+// One log as its users see it: the accepted state, which moves at once, and the queue of changes that the committer takes
+// into the journal. The journaled state is beside it (`state`, see log-state.ts) and lags behind.
+//
+// Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type LeaderEpoch, type LocalStart, type LogId, type Offset } from '../../base/brand.ts'
+import { epochStartOf, NO_EPOCH, type EpochTable } from '../../base/epoch-table.ts'
+import { Level } from '../../base/format-level.ts'
+import { type Position } from '../../base/position.ts'
+import type { VoterSet } from '../../base/voter-set.ts'
+import { type BatchSummary } from '../../records/batch-header.ts'
+import { AcceptedStarts } from './accepted-starts.ts'
+import { splitBatches } from './append-parts.ts'
+import { copyEpochs, type LogState, type SegmentState } from '../journal/log-state.ts'
+import type { LogCommit } from '../journal/commit-group.ts'
+import { FileWork } from '../segments/file-work.ts'
+import type { QueuedOp, Replacement } from './log-op.ts'
+import { LogQueue } from './log-queue.ts'
+import type { SegmentDamage } from '../recovery/find-damage.ts'
+import { checkContiguous, checkCut, checkInstall } from './log-checks.ts'
+import { DurableEnd } from './durable-end.ts'
+import { LogDamage } from '../recovery/log-damage.ts'
+import { positionBelow } from './position-below.ts'
+import { hasVoters } from '../journal/raft-fields.ts'
+import type { LogOwner } from './log-owner.ts'
+import type { LogReads } from './log-reads.ts'
+import { priorityOfAppend } from '../directory/space.ts'
+import type { LogTail } from '../cache/log-tail.ts'
+import {
+  StoreError,
+  type AppendOptions,
+  type Damage,
+  type LogPriority,
+  type StoredHardState,
+  type StoredInstall,
+  type LogConfig,
+  type ReadRequest,
+  type SegmentInfo,
+  type SegmentRange,
+  type SegmentRewriter,
+  type Snapshots,
+  type StoredBytes,
+  type StoredLog,
+} from '../store.ts'
+import type { TxnIndexFiles } from '../indexes/txnindex-files.ts'
+
+export class Log implements StoredLog {
+  readonly state: LogState
+  /** Absolute path of the log's folder. */
+  readonly path: string
+  readonly priority: LogPriority
+  readonly tail: LogTail
+  readonly queue = new LogQueue()
+  readonly files = new FileWork()
+  readonly damages: LogDamage
+  readonly snapshots: Snapshots
+  readonly txnIndex: TxnIndexFiles
+  readonly #host: LogOwner
+  readonly #reads: LogReads
+  #config: LogConfig
+  #end: Position
+  #epochs: EpochTable
+  readonly #starts: AcceptedStarts
+  #hardState: StoredHardState
+  #durableHardState: StoredHardState
+  #closed: string | undefined
+  #revision = 0
+  readonly #durableEnd: DurableEnd
+  /** Records of this log are in the frame that is being written. */
+  #isCommitting = false
+  #lastCommitMs = 0
+  #created: boolean
+  #drop: 'accepted' | 'journaled' | undefined
+  /** The next incarnation of the id, whose creation waits for this one's drop. */
+  #successor: Log | undefined
+  #truncations = 0
+
+  constructor(
+    state: LogState,
+    deps: {
+      readonly host: LogOwner
+      readonly path: string
+      readonly priority: LogPriority
+      readonly tail: LogTail
+      readonly reads: LogReads
+      readonly snapshots: (log: StoredLog, path: string) => Snapshots
+      readonly txnIndex: TxnIndexFiles
+      readonly created: boolean
+    },
+  ) {
+    this.state = state
+    this.path = deps.path
+    this.priority = deps.priority
+    this.tail = deps.tail
+    this.#host = deps.host
+    this.#reads = deps.reads
+    this.#config = state.config
+    this.#end = state.end
+    this.#durableEnd = new DurableEnd(state.end)
+    this.#epochs = copyEpochs(state.epochs)
+    this.#starts = new AcceptedStarts(state)
+    this.#hardState = state.hardState
+    this.#durableHardState = state.hardState
+    this.#created = deps.created
+    this.damages = new LogDamage(this.#starts)
+    this.snapshots = deps.snapshots(this, deps.path)
+    this.txnIndex = deps.txnIndex
+  }
+
+  get id(): LogId {
+    return this.state.id
+  }
+
+  get incarnation(): number {
+    return this.state.incarnation
+  }
+
+  get descriptor(): Uint8Array {
+    return this.state.descriptor
+  }
+
+  get logStart(): Offset {
+    return this.#starts.logStart
+  }
+
+  get localStart(): LocalStart {
+    return this.#starts.localStart
+  }
+
+  get end(): Position {
+    return this.#end
+  }
+
+  get durable(): Position {
+    return this.#durableEnd.position
+  }
+
+  get epochs(): EpochTable {
+    return this.#epochs
+  }
+
+  get memoryStart(): Offset {
+    return this.tail.start ?? this.#end.offset
+  }
+
+  get hardState(): StoredHardState {
+    return this.#hardState
+  }
+
+  get durableHardState(): StoredHardState {
+    return this.#durableHardState
+  }
+
+  get config(): LogConfig {
+    return this.#config
+  }
+
+  get bytes(): number {
+    return this.#reads.bytes(this)
+  }
+
+  configure(config: LogConfig): void {
+    const { segmentMs } = this.#config
+    this.#config = config
+    this.state.config = config
+    if (config.segmentMs !== segmentMs) this.#host.segmentMsChanged(this)
+  }
+
+  saveHardState(state: StoredHardState): void {
+    this.#checkUsable()
+    const { term, votedFor, suspect } = state
+    // Voters cannot change below that level, so the floor protects nothing there.
+    this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
+    this.queue.putHardState(this.#hardState)
+    this.#host.wake(this)
+  }
+
+  startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
+    this.#checkUsable()
+    assert(epoch > this.#epochs.last, () => `epoch ${epoch} after ${this.#epochs.last}`)
+    if (voters !== undefined) this.#checkVoters()
+    const entry = epochStartOf({ epoch, start: this.#end.offset, voters })
+    this.#epochs.add(entry)
+    this.#end = { epoch, offset: entry.start }
+    this.#push({ kind: 'epoch-start', entry, after: this.#end, cut: false })
+  }
+
+  append(
+    batches: Uint8Array,
+    summary: readonly BatchSummary[],
+    { checked = false, replicated = false }: AppendOptions = {},
+  ): void {
+    this.#checkUsable()
+    checkContiguous(this, batches, summary)
+    const priority = priorityOfAppend(this.priority, batches)
+    this.#host.admit(batches.length, priority, replicated ? 'replicated' : 'new')
+    const { segmentBytes } = this.#config
+    if (summary.length === 1 || batches.length <= segmentBytes) return this.#appendPiece(batches, summary, checked)
+    for (const part of splitBatches(batches, summary, segmentBytes)) {
+      this.#appendPiece(part.bytes, part.batches, checked)
+    }
+  }
+
+  #appendPiece(batches: Uint8Array, summary: readonly BatchSummary[], checked: boolean): void {
+    const piece = this.tail.append(batches, summary)
+    this.#end = { epoch: this.#end.epoch, offset: piece.end }
+    this.#host.queued(piece.bytes)
+    this.#push({ kind: 'append', piece, checked, after: this.#end, cut: false })
+  }
+
+  truncate(to: Position): void {
+    this.#checkUsable()
+    checkCut(this, to)
+    this.#epochs.truncate(to)
+    const after = { epoch: this.#epochs.last, offset: to.offset }
+    this.#end = after
+    this.#truncations++
+    this.tail.truncate(to.offset)
+    this.damages.truncate(to.offset)
+    this.#durableEnd.cut(positionBelow(this.#epochs, after))
+    this.#push({ kind: 'truncate', to, keptBytes: undefined, after, cut: true })
+  }
+
+  install(to: StoredInstall): void {
+    this.#checkUsable()
+    checkInstall(to)
+    if (hasVoters(to.epochs)) this.#checkVoters()
+    this.damages.clear()
+    const { logStart, begin = logStart, epochs } = to
+    if (begin > logStart) this.#checkReleases()
+    this.#epochs.truncate({ epoch: NO_EPOCH, offset: logStart })
+    for (const entry of epochs) this.#epochs.add(entry)
+    this.#starts.beginAnew(logStart, begin)
+    this.#end = { epoch: this.#epochs.last, offset: begin }
+    this.#truncations++
+    this.tail.clear()
+    this.#durableEnd.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
+    const discarded = this.txnIndex.discard()
+    if (this.txnIndex.isDiscarding) void discarded.then(() => this.#host.wake(this))
+    this.#push({ kind: 'install', to, after: this.#end, cut: true })
+  }
+
+  advanceLogStart(offset: Offset): void {
+    this.#checkUsable()
+    assert(offset <= this.#end.offset, () => `log start ${offset} above the end ${this.#end.offset}`)
+    if (offset <= this.logStart) return
+    this.#starts.advance(offset)
+    this.#epochs.advanceLogStart(offset)
+    this.#push({ kind: 'log-start', offset, after: this.#end, cut: false })
+  }
+
+  release(to: Offset): void {
+    this.#checkUsable()
+    assert(to <= this.#end.offset, () => `release up to ${to}, above the end ${this.#end.offset}`)
+    if (to <= this.localStart) return
+    this.#checkReleases()
+    this.#starts.release(to)
+    this.#push({ kind: 'release', offset: to, after: this.#end, cut: false })
+  }
+
+  get damage(): Damage | undefined {
+    const first = this.damages.first
+    return first === undefined ? undefined : { from: first.from, to: first.to }
+  }
+
+  onDamage(listener: (damage: Damage) => void): void {
+    this.damages.onDamage(listener)
+  }
+
+  async repair(batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset> {
+    this.#checkUsable()
+    return this.#host.repair(this, batches, summary)
+  }
+
+  get tombstonesRemovedBelow(): Offset {
+    return this.state.tombstonesRemovedBelow
+  }
+
+  async rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined> {
+    this.#checkUsable()
+    return this.#host.rewrite(this, range)
+  }
+
+  /** Of a file that takes the place of this segment: no other attempt has it. */
+  nextRevision(first: SegmentState): number {
+    this.#revision = Math.max(this.#revision, first.revision) + 1
+    return this.#revision
+  }
+
+  /** Resolves to whether it came to count, once its file is in its place. */
+  replaceSegments(replacement: Replacement): Promise<boolean> {
+    if (this.#closed !== undefined) return Promise.resolve(false)
+    return new Promise((done) => this.#push({ kind: 'replace', ...replacement, done }))
+  }
+
+  onDurable(listener: (durable: Position) => void): void {
+    this.#durableEnd.listen(listener)
+  }
+
+  read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+    this.#checkUsable()
+    return this.#reads.read(this, request)
+  }
+
+  async seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined> {
+    this.#checkUsable()
+    return this.#reads.seekTimestamp(this, timestampMs, below)
+  }
+
+  segments(): readonly SegmentInfo[] {
+    return this.#reads.segments(this)
+  }
+
+  roll(): void {
+    this.#host.roll(this)
+  }
+
+  beginCommit(): void {
+    assert(!this.#isCommitting, 'a log takes part in a group commit once')
+    this.#isCommitting = true
+  }
+
+  /** The frame is durable. */
+  endCommit({ cuts, last, hardState }: LogCommit, nowMs: number): void {
+    this.#isCommitting = false
+    this.#lastCommitMs = nowMs
+    if (hardState !== undefined) this.#durableHardState = hardState
+    if (cuts !== undefined) for (const cut of cuts) this.#durableEnd.reached(cut)
+    if (last !== undefined) this.#durableEnd.reached(last)
+    else if (cuts === undefined && hardState !== undefined) this.#durableEnd.notify()
+  }
+
+  get lastCommitMs(): number {
+    return this.#lastCommitMs
+  }
+
+  /** Grows with every truncation, install and swap of a file. A read that overlapped one starts over. */
+  get truncations(): number {
+    return this.#truncations
+  }
+
+  restartReads(): void {
+    this.#truncations++
+  }
+
+  /** `predecessor`: the id's last incarnation, if its drop is not durable yet. */
+  enqueueCreate(predecessor: Log | undefined, tombstone: StoredHardState | undefined): void {
+    if (predecessor !== undefined) predecessor.#successor = this
+    const isFree = (): boolean => predecessor === undefined || predecessor.dropJournaled
+    this.#push({ kind: 'create', isFree, hasTombstone: tombstone !== undefined })
+    if (tombstone !== undefined) this.saveHardState(tombstone)
+  }
+
+  /** Whether its creation is journaled. */
+  get created(): boolean {
+    return this.#created
+  }
+
+  noteCreateJournaled(): void {
+    this.#created = true
+  }
+
+  get dropped(): boolean {
+    return this.#drop !== undefined
+  }
+
+  get dropJournaled(): boolean {
+    return this.#drop === 'journaled'
+  }
+
+  noteDropJournaled(): void {
+    this.#drop = 'journaled'
+    if (this.#successor !== undefined) this.#host.wake(this.#successor)
+  }
+
+  /** No further call is served. */
+  shut(why: string): void {
+    this.#closed = why
+  }
+
+  /**
+   * Discards the queued changes except the creation, because a full disk may never have journal space for them. Callers of `settled`
+   * wait for the drop instead.
+   */
+  enqueueDrop(tombstone: StoredHardState | undefined): void {
+    this.#drop = 'accepted'
+    this.tail.clear()
+    const waiting = this.queue.takeAll()
+    for (const op of waiting) {
+      if (op.kind === 'append') this.#host.queued(-op.piece.bytes)
+      if (op.kind === 'replace') op.done(false)
+      if (op.kind === 'create') this.queue.push(op)
+    }
+    this.#push({ kind: 'drop', tombstone })
+    for (const op of waiting) if (op.kind === 'marker') this.queue.push(op)
+    this.shut(`log ${this.id} was dropped`)
+  }
+
+  /** Its drop, if that is still queued, leaves no tombstone. */
+  cancelTombstone(): void {
+    for (const op of this.queue) if (op.kind === 'drop') op.tombstone = undefined
+  }
+
+  settled(): Promise<void> {
+    if (!this.unsettled) return Promise.resolve()
+    return new Promise((reached) => this.#push({ kind: 'marker', reached }))
+  }
+
+  /** Whether anything accepted is not durable yet. */
+  get unsettled(): boolean {
+    const { queue, files } = this
+    const isQueued = queue.first !== undefined || queue.hardState !== undefined
+    return isQueued || this.#isCommitting || files.isDirect || files.written !== undefined
+  }
+
+  /** What is bad of a segment's file; but what a truncation is about to cut is no damage of what came in its place. */
+  noteDamage(found: SegmentDamage): void {
+    const below = this.cleanBelow
+    if (found.from >= below) return
+    const damage = found.to > below ? { ...found, to: below } : found
+    const known = this.damages.ofSegment(damage.segment)
+    if (known?.from !== damage.from || known.to !== damage.to) this.damages.note(damage)
+  }
+
+  /** Below this offset, what the files hold is also in the accepted log. */
+  get cleanBelow(): Offset {
+    let below = this.state.fileEnd
+    for (const op of this.queue) {
+      if (op.kind === 'install') return asOffset(0)
+      if (op.kind === 'truncate' && op.to.offset < below) below = op.to.offset
+    }
+    return below
+  }
+
+  #push(op: QueuedOp): void {
+    this.queue.push(op)
+    this.#host.wake(this)
+  }
+
+  /** A build that does not know that a log may begin above its log start must not meet one. */
+  #checkReleases(): void {
+    assert(this.#host.level() >= Level.TIERS, () => `${this.id} begins above its log start`)
+  }
+
+  #checkVoters(): void {
+    assert(this.#host.level() >= Level.MEMBERSHIP, () => `${this.id} changes voters below the feature level`)
+  }
+
+  #checkUsable(): void {
+    if (this.#closed !== undefined) throw new StoreError('closed', this.#closed)
+  }
+}

@@ -1,0 +1,228 @@
+// A replica lets go of bytes that another place has for readers (law R10): durable before a file goes, whatever else is under way,
+// and whenever the power fails.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { summarizeBatches } from '../../records/batch-header.ts'
+import { CHECKPOINT_FILE, decodeCheckpoint } from '../journal/checkpoint.ts'
+import { readWholeFile } from '../files.ts'
+import { StoreError, type Store, type StoredLog } from '../store.ts'
+import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
+import { append, create, DIRECTORY, found, position, World } from '../testing/world.ts'
+
+const LARGE = SMALL_STORE.directBytesMin + 500
+const UNCACHED = { tailCacheBytes: 1 }
+const logFile = (base: number): string => `/data/logs/a.1/${String(base).padStart(20, '0')}.log`
+
+/** Six batches in segments of one, or so large, and one that is in the journal only. */
+async function sixAndOne(
+  world: World,
+  segmentBytes = 100,
+): Promise<{ store: Store; log: StoredLog; sent: Uint8Array[] }> {
+  const store = await world.open(UNCACHED)
+  await world.do(store.raiseLevel(Level.TIERS))
+  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes })
+  const sent: Uint8Array[] = []
+  for (let i = 0; i < 6; i++) {
+    if (i === 2) log.startEpoch(asLeaderEpoch(2))
+    sent.push(append(log, LARGE))
+    await world.do(store.flush())
+  }
+  sent.push(append(log, 40))
+  await world.do(store.flush())
+  return { store, log, sent }
+}
+
+/** From the local start on. */
+async function readHere(world: World, log: StoredLog): Promise<Buffer> {
+  const parts: Uint8Array[] = []
+  for (let from = asOffset(log.localStart); from < log.end.offset;) {
+    const request = { from, below: log.end.offset, maxBytes: 1_000_000 }
+    const answer = await world.do((async () => log.read(request))())
+    parts.push(...answer.chunks)
+    from = answer.next
+  }
+  return Buffer.concat(parts)
+}
+
+const readOne = (world: World, log: StoredLog, from: number): Promise<unknown> =>
+  world.do((async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))())
+
+const segmentFiles = (world: World): number =>
+  world.host.files.files().filter(({ path }) => path.endsWith('.log')).length
+
+const startsOf = (log: StoredLog): number[] => [log.logStart, log.localStart]
+
+test('a power cut at any step leaves all of it, or what is left of it', async () => {
+  for (const to of [1, 5]) {
+    for (let step = 0; ; step++) {
+      const world = new World(step + 1)
+      const { store, log, sent } = await sixAndOne(world)
+      log.release(asOffset(to))
+      assert.deepEqual(startsOf(log), [0, to])
+      const failed = await world.cutAt(step, store.flush())
+      const again = found(await world.open(UNCACHED))
+      const begin = again.localStart
+      assert.ok(begin === to || (failed && begin === 0), `step ${step}: begins at ${begin}`)
+      assert.equal(again.logStart, 0)
+      assert.equal(again.damage, undefined)
+      assert.equal(segmentFiles(world), 6 - begin)
+      assert.deepEqual(await readHere(world, again), Buffer.concat(sent.slice(begin)))
+      assert.deepEqual(
+        again.epochs.entries.map(({ epoch, start }) => [epoch, start]),
+        [
+          [1, 0],
+          [2, 2],
+        ],
+      )
+      if (!failed) break
+    }
+  }
+})
+
+test('no file goes before it is durable that it may', async () => {
+  const world = new World()
+  const { log } = await sixAndOne(world)
+  world.disk.holds = ({ operation, path }) => operation === 'sync' && path.includes('/journal/')
+  const before = world.disk.calls.length
+  log.release(asOffset(4))
+  await world.pass(1000)
+  assert.equal(world.disk.held, 1)
+  const unlinked = () =>
+    world.disk.calls.slice(before).flatMap(({ operation, path }) => {
+      return operation === 'unlink' && path.endsWith('.log') ? [path] : []
+    })
+  assert.deepEqual(unlinked(), [])
+  world.disk.release()
+  await world.pass(1000)
+  assert.deepEqual(unlinked(), [0, 1, 2, 3].map(logFile))
+})
+
+test('what was accepted before and after it keeps its order', async () => {
+  for (const [what, change] of [
+    ['a truncation before', (log) => (log.truncate(position(2, 5)), log.release(asOffset(4)))],
+    ['a truncation after', (log) => (log.release(asOffset(4)), log.truncate(position(2, 5)))],
+    ['a log start before', (log) => (log.advanceLogStart(asOffset(2)), log.release(asOffset(4)))],
+    ['appends before', (log) => (append(log, LARGE), log.release(asOffset(4)))],
+    ['it twice', (log) => (log.release(asOffset(4)), log.release(asOffset(3)))],
+  ] as const satisfies readonly (readonly [string, (log: StoredLog) => unknown])[]) {
+    const world = new World()
+    const { store, log, sent } = await sixAndOne(world)
+    change(log)
+    const { end } = log
+    await world.do(store.flush())
+    world.host.powerCut('lose')
+    const again = found(await world.open(UNCACHED))
+    assert.deepEqual([again.localStart, again.end], [4, end], what)
+    const bytes = await readHere(world, again)
+    assert.deepEqual(bytes.subarray(0, sent[4]!.length), Buffer.from(sent[4]!), what)
+  }
+})
+
+test('it takes the place of nothing that begins anew meanwhile', async () => {
+  const world = new World()
+  const { store, log } = await sixAndOne(world)
+  log.release(asOffset(4))
+  log.install({ logStart: asOffset(1), epochs: log.epochs.entries.slice(0, 1) })
+  assert.deepEqual(startsOf(log), [1, 1])
+  const fresh = append(log)
+  await world.do(store.flush())
+  world.host.powerCut('lose')
+  const again = found(await world.open(UNCACHED))
+  assert.deepEqual(startsOf(again), [1, 1])
+  assert.deepEqual(await world.read(again), Buffer.from(fresh))
+})
+
+test('segments that are being written anew as they go are left out', async () => {
+  const world = new World()
+  const { store, log, sent } = await sixAndOne(world)
+  const rewriter = await world.do(log.rewriteSegments({ from: asOffset(2), to: asOffset(4) }))
+  await world.do(rewriter!.write(Buffer.concat(sent.slice(2, 4))))
+  log.release(asOffset(3))
+  assert.equal(await world.do(rewriter!.commit({ tombstonesRemovedBelow: asOffset(0) })), false)
+  await world.do(store.flush())
+  world.host.powerCut('lose')
+  const again = found(await world.open(UNCACHED))
+  assert.deepEqual(startsOf(again), [0, 3])
+  assert.deepEqual(await readHere(world, again), Buffer.concat(sent.slice(3)))
+})
+
+async function harm(world: World, base: number, at: number): Promise<void> {
+  const file = await world.do(world.env.disk.open(logFile(base), 'write'))
+  await world.do(file.write([new Uint8Array(LARGE)], at))
+  await world.do(file.sync())
+  await world.do(file.close())
+}
+
+const isCorrupt = (error: unknown): boolean => error instanceof StoreError && error.code === 'corrupt'
+
+test('damage below goes with it', async () => {
+  const world = new World()
+  const { log, sent } = await sixAndOne(world)
+  await harm(world, 2, 100)
+  await assert.rejects(readOne(world, log, 2), isCorrupt)
+  assert.deepEqual(log.damage, { from: 2, to: 3 })
+  log.release(asOffset(3))
+  assert.equal(log.damage, undefined)
+  assert.deepEqual(await readHere(world, log), Buffer.concat(sent.slice(3)))
+})
+
+test('where it ends inside of a segment, what is damaged above is enough to heal it, and nobody reads what stands below', async () => {
+  const world = new World()
+  const { store, log, sent } = await sixAndOne(world, 10 * LARGE)
+  assert.equal(log.segments().length, 1)
+  await harm(world, 0, sent[0]!.length + 100)
+  await assert.rejects(readOne(world, log, 1), isCorrupt)
+  assert.deepEqual(log.damage, { from: 1, to: 3 })
+  log.release(asOffset(2))
+  assert.deepEqual([startsOf(log), log.damage], [[0, 2], { from: 1, to: 3 }])
+  assert.equal(await world.do(log.repair(sent[2]!, summarizeBatches(sent[2]!))), 3)
+  assert.equal(log.damage, undefined)
+  await world.do(store.close())
+  const bytes = await world.do(readWholeFile(world.env.disk, `${DIRECTORY}/${CHECKPOINT_FILE}`))
+  const [state] = decodeCheckpoint(bytes).state.logs.values()
+  assert.deepEqual([bytes[5], state?.segments[0]?.baseOffset, state?.localStart], [3, 0, 2])
+  const again = found(await world.open(UNCACHED))
+  assert.deepEqual(startsOf(again), [0, 2])
+  assert.deepEqual(await readHere(world, again), Buffer.concat(sent.slice(2)))
+  await assert.rejects(readOne(world, again, 1), { code: 'not-local' })
+})
+
+test('an install says where the bytes begin, above the log start, and all of that comes at once', async () => {
+  for (let step = 0; ; step++) {
+    const world = new World(step + 1)
+    const { store, log, sent } = await sixAndOne(world)
+    const epochs = [...log.epochs.entries, { epoch: asLeaderEpoch(7), start: asOffset(40) }]
+    log.install({ logStart: asOffset(1), begin: asOffset(50), epochs })
+    assert.deepEqual([startsOf(log), log.end], [[1, 50], position(7, 50)])
+    const fresh = append(log)
+    const failed = await world.cutAt(step, store.flush())
+    const again = found(await world.open(UNCACHED))
+    const isNew = again.end.epoch === 7
+    assert.ok(isNew || failed, `step ${step}`)
+    assert.deepEqual(startsOf(again), isNew ? [1, 50] : [0, 0])
+    assert.equal(again.epochs.entries.length, isNew ? 3 : 2)
+    const here = await readHere(world, again)
+    const whole = isNew && again.end.offset === 50 ? Buffer.alloc(0) : Buffer.from(fresh)
+    assert.deepEqual(here, isNew ? whole : Buffer.concat(sent))
+    if (!failed) return
+  }
+})
+
+test('a directory that an older build may open has no such log', async () => {
+  const world = new World()
+  const store = await world.open()
+  const log = create(store)
+  append(log)
+  assert.throws(() => log.release(asOffset(1)), /begins above its log start/)
+  const epochs = log.epochs.entries.slice()
+  const above = { logStart: asOffset(0), begin: asOffset(1), epochs }
+  assert.throws(() => log.install(above), /begins above its log start/)
+  assert.deepEqual([startsOf(log), log.end], [[0, 0], position(1, 1)])
+  await world.do(store.raiseLevel(Level.TIERS))
+  assert.throws(() => log.release(asOffset(2)), /above the end/)
+  log.release(asOffset(1))
+  assert.deepEqual([startsOf(log), log.end], [[0, 1], position(1, 1)])
+})

@@ -1,0 +1,36 @@
+// A segment whose records carry no time is as old as its file, over a start too.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { append, create, found, World } from '../testing/world.ts'
+
+test('what a start finds without a timestamp tells when it was written, until it is written again', async () => {
+  const world = new World()
+  let store = await world.open()
+  const before = create(store)
+  append(before, 100, -1)
+  assert.equal(before.segments()[0]?.writtenMs, undefined)
+  await world.do(store.close())
+  const stoppedMs = world.env.clock.nowMs()
+  world.host.kill()
+  await world.pass(100_000)
+
+  store = await world.open()
+  const after = found(store)
+  const { writtenMs = 0 } = after.segments()[0] ?? {}
+  assert.ok(writtenMs <= stoppedMs && writtenMs > stoppedMs - 10_000, `written at ${writtenMs}`)
+  append(after, 100, -1)
+  assert.equal(after.segments()[0]?.writtenMs, undefined)
+  await world.do(store.close())
+})
+
+test('records with a time need no other', async () => {
+  const world = new World()
+  let store = await world.open()
+  append(create(store))
+  await world.do(store.close())
+  world.host.kill()
+  store = await world.open()
+  assert.equal(found(store).segments()[0]?.writtenMs, undefined)
+  await world.do(store.close())
+})

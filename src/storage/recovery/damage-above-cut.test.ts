@@ -1,0 +1,127 @@
+// Bytes that a truncation is about to cut are not the log's any more: what is bad of them is no damage, and in nobody's way.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { MAGIC_AT } from '../../records/batch-header.ts'
+import type { StoredLog } from '../store.ts'
+import { SMALL_STORE } from '../testing/batches.ts'
+import { append, create, type DiskCall, found, position, World } from '../testing/world.ts'
+
+const LARGE = SMALL_STORE.directBytesMin + 500
+const FILE = '/data/logs/a.1/00000000000000000000.log'
+
+/** The magic byte of the batch at offset `bad` is none. */
+async function damage(world: World, batches: readonly Uint8Array[], bad: number): Promise<void> {
+  const file = await world.do(world.env.disk.open(FILE, 'write'))
+  const at = batches.slice(0, bad).reduce((sum, batch) => sum + batch.length, 0)
+  await world.do(file.write([Uint8Array.of(77)], at + MAGIC_AT))
+  await world.do(file.close())
+}
+
+/** Five batches in one segment, one of them bad, and no index knows them. */
+async function damagedAt(bad: number): Promise<{ world: World; log: StoredLog }> {
+  const world = new World()
+  const store = await world.open({ tailCacheBytes: 1 })
+  const log = create(store)
+  const batches = Array.from({ length: 5 }, (_, i) => append(log, LARGE, 1000 + i))
+  await world.do(store.close())
+  world.host.kill()
+  for (const kind of ['index', 'timeindex']) {
+    await world.do(world.env.disk.unlink(FILE.replace(/log$/, kind)))
+  }
+  await damage(world, batches, bad)
+  return { world, log: found(await world.open({ tailCacheBytes: 1 })) }
+}
+
+/** Cut at 2, with something else in its place, while a write to the segment keeps the truncation out of the journal. */
+async function cutAtTwo(world: World, log: StoredLog): Promise<void> {
+  world.disk.holds = ({ operation, path }) => operation === 'write' && path === FILE
+  append(log, LARGE)
+  await world.pass(10)
+  assert.equal(world.disk.held, 1)
+  log.truncate(position(1, 2))
+  log.startEpoch(asLeaderEpoch(2))
+  for (let i = 0; i < 3; i++) append(log)
+}
+
+for (const bad of [2, 3, 4]) {
+  test(`what is bad at offset ${bad} of what is cut at 2 is no damage of what came instead`, async () => {
+    const { world, log } = await damagedAt(bad)
+    const told: unknown[] = []
+    log.onDamage((damage) => told.push(damage))
+    await cutAtTwo(world, log)
+    const request = { from: asOffset(0), below: log.end.offset, maxBytes: 100_000 }
+    const { next } = await world.do(Promise.resolve(log.read(request)))
+    assert.equal(next, 2)
+    assert.equal(await world.do(log.seekTimestamp(1000, log.end.offset)), 0)
+    world.disk.release()
+    await world.pass(100)
+    assert.equal((await world.read(log)).length > 0, true)
+    assert.deepEqual([told, log.damage], [[], undefined])
+  })
+}
+
+test('a bad header just above what is asked for is nothing to the read', async () => {
+  const world = new World()
+  const store = await world.open({ tailCacheBytes: 1 })
+  const log = create(store)
+  const batches = Array.from({ length: 5 }, () => append(log, LARGE))
+  await world.do(store.flush())
+  await damage(world, batches, 2)
+  const request = { from: asOffset(0), below: asOffset(2), maxBytes: 100_000 }
+  const { next } = await world.do(Promise.resolve(log.read(request)))
+  assert.equal(next, 2)
+  assert.equal(log.damage, undefined)
+})
+
+test('what is cut and written anew while it is looked through is no damage', async () => {
+  for (const larger of [-300, 0, 300]) {
+    const { world, log } = await damagedAt(3)
+    const told: unknown[] = []
+    log.onDamage((damage) => told.push(damage))
+    await cutAtTwo(world, log)
+    const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
+    let reads = 0
+    // The first two are the search's, and find the bad one.
+    world.disk.holds = (call) => isWrite(call) || (call.operation === 'read' && call.path === FILE && ++reads === 3)
+    const seeking = log.seekTimestamp(1004, log.end.offset)
+    await world.pass(100)
+    assert.equal(world.disk.held, 2)
+    world.disk.begin(isWrite)
+    world.disk.holds = () => false
+    for (let i = 0; i < 4; i++) append(log, LARGE + larger)
+    await world.pass(1000)
+    world.disk.release()
+    assert.equal(await world.do(seeking), undefined)
+    assert.deepEqual([told, log.damage], [[], undefined])
+  }
+})
+
+test('what is bad below the log start is in no search’s way', async () => {
+  const { log, world } = await damagedAt(1)
+  log.advanceLogStart(asOffset(3))
+  for (let times = 0; times < 2; times++) {
+    assert.equal(await world.do(log.seekTimestamp(1004, log.end.offset)), 4)
+    assert.equal(await world.do(log.seekTimestamp(0, log.end.offset)), 3)
+  }
+  assert.equal(log.damage, undefined)
+})
+
+test('a search that a truncation overtakes in the file goes on in what is left of it', async () => {
+  for (const held of [1, 2, 3]) {
+    const { world, log } = await damagedAt(3)
+    await cutAtTwo(world, log)
+    const isWrite = (call: DiskCall): boolean => call.operation === 'write' && call.path === FILE
+    let reads = 0
+    world.disk.holds = (call) => call.operation === 'read' && call.path === FILE && ++reads === held
+    const seeking = log.seekTimestamp(1004, log.end.offset)
+    await world.pass(10)
+    assert.equal(world.disk.held, 2)
+    world.disk.begin(isWrite)
+    await world.pass(10)
+    world.disk.release()
+    assert.equal(await world.do(seeking), undefined)
+    assert.equal(log.damage, undefined)
+  }
+})

@@ -1,0 +1,43 @@
+// Which logs a directory with a damaged journal had, and with which voters: whether the node may discard them depends on it (law R5).
+
+import type { EpochStart } from '../../base/epoch-table.ts'
+import type { Disk } from '../../env/disk.ts'
+import { readWholeFile } from '../files.ts'
+import { framesIn } from '../journal/journal-reader.ts'
+import type { JournalRecord } from '../journal/journal-record.ts'
+import { JournalSlots } from '../journal/journal-slots.ts'
+import type { DamagedLog } from '../store.ts'
+
+/** The `known` logs, and those whose creation is in any readable frame; some of these may have been dropped since. */
+export async function logsInJournal(disk: Disk, journal: string, known: readonly DamagedLog[]): Promise<DamagedLog[]> {
+  const logs = [...known]
+  /** By incarnation: the start of the highest epoch that names voters. */
+  const latest = new Map<number, EpochStart>()
+  for (const { name } of await disk.list(journal)) {
+    if (!JournalSlots.isSlotName(name)) continue
+    for (const { records } of framesIn(await readWholeFile(disk, `${journal}/${name}`))) {
+      for (const { record } of records) {
+        if (record.type === 'create') {
+          logs.push({ id: record.id, directory: record.directory, descriptor: record.descriptor })
+        }
+        const start = startWithVoters(record)
+        if (start !== undefined && start.epoch > (latest.get(record.incarnation)?.epoch ?? -1)) {
+          latest.set(record.incarnation, start)
+        }
+      }
+    }
+  }
+  const replayed = new Map(known.map(({ directory, voters }) => [directory, voters]))
+  return logs.map((log) => {
+    const voters = latest.get(incarnationOf(log))?.voters ?? replayed.get(log.directory)
+    return voters === undefined ? log : { ...log, voters }
+  })
+}
+
+function startWithVoters(record: JournalRecord): EpochStart | undefined {
+  if (record.type === 'install') return record.epochs.findLast(({ voters }) => voters !== undefined)
+  return record.type === 'epoch-start' && record.voters !== undefined ? record : undefined
+}
+
+/** A log's folder ends with its incarnation. */
+const incarnationOf = ({ directory }: DamagedLog): number => Number(directory.slice(directory.lastIndexOf('.') + 1))

@@ -1,0 +1,171 @@
+// The part of recovery that makes the segment files match the final state: what does not count goes, what counts must be
+// there. It looks into a segment only to find how much of it is left where it is too short: the journal alone says where a
+// log ends (law R3).
+
+import { Level } from '../../base/format-level.ts'
+import type { DirectoryEntry, Disk } from '../../env/disk.ts'
+import { isDiskError, unlinkIfThere } from '../files.ts'
+import { findDamage, type SegmentDamage } from './find-damage.ts'
+import { trimOffsetIndex } from '../indexes/index-files.ts'
+import { listIfThere } from '../segments/log-files.ts'
+import type { LogState, SegmentState } from '../journal/log-state.ts'
+import type { NodeState } from '../journal/node-state.ts'
+import type { StoreEnv } from '../options.ts'
+import { isLogFile, parseSegmentFile, parseSwapFile, segmentFile } from '../segments/segment-files.ts'
+
+const DIRECTORIES_AT_ONCE = 8
+
+/** Returns what the logs' files lack, by incarnation. `level`: the directory's feature level. */
+export async function matchFiles(
+  env: StoreEnv,
+  logsDirectory: string,
+  state: NodeState,
+  level: number,
+): Promise<Map<number, SegmentDamage[]>> {
+  const { disk } = env
+  const damaged = new Map<number, SegmentDamage[]>()
+  const byDirectory = new Map<string, LogState>()
+  for (const log of state.logs.values()) byDirectory.set(log.directory, log)
+  const present = await disk.list(logsDirectory)
+  // File managers leave files of their own (.DS_Store). A log's folder may be a link.
+  const ours = present.filter(({ name, kind }) => kind === 'directory' || byDirectory.has(name))
+  const names = new Set(ours.map(({ name }) => name))
+  await inParallel([...names], async (name) => {
+    const log = byDirectory.get(name)
+    if (log !== undefined) {
+      const damage = await matchLog(env, `${logsDirectory}/${name}`, log, level)
+      if (damage.length > 0) damaged.set(log.incarnation, damage)
+      return
+    }
+    const path = `${logsDirectory}/${name}`
+    if (isDroppedLog(name, byDirectory) && (await removeFolder(disk, path))) return
+    env.log.warn('a folder holds files that Chronik did not write, and is left in place', { path })
+  })
+  for (const log of state.logs.values()) {
+    if (names.has(log.directory) || log.segments.length === 0) continue
+    damaged.set(log.incarnation, log.segments.map(missing))
+  }
+  for (const [incarnation, ranges] of damaged) {
+    const { id, directory } = state.logs.get(incarnation)!
+    for (const { from, to } of ranges)
+      env.log.error('a segment is missing or too short', { event: 'damage', id, directory, from, to })
+  }
+  return damaged
+}
+
+async function matchLog(env: StoreEnv, path: string, log: LogState, level: number): Promise<SegmentDamage[]> {
+  const { disk, clock } = env
+  const mayBeStale = level < Level.TRIMMED_INDEXES
+  const segments = new Map(log.segments.map((segment) => [segment.baseOffset, segment]))
+  const damage: SegmentDamage[] = []
+  const seen = new Set<number>()
+  for (const { name } of await finishSwaps(disk, path, log)) {
+    const parsed = parseSegmentFile(name)
+    if (parsed === undefined) continue
+    const segment = segments.get(parsed.base)
+    if (segment === undefined) {
+      await unlinkIfThere(disk, `${path}/${name}`)
+      continue
+    }
+    if (parsed.kind !== 'log') {
+      // A wrong time entry would go unnoticed, and the offset index of a rewritten segment may be that of its predecessor.
+      const isUsable = segment.indexed || (parsed.kind === 'index' && segment.revision === 0 && !mayBeStale)
+      if (!isUsable) await unlinkIfThere(disk, `${path}/${name}`)
+      continue
+    }
+    seen.add(parsed.base)
+    const bytes = (await disk.stat(`${path}/${name}`))?.bytes ?? 0
+    if (segment.maxTimestampMs < 0 || segment.maxTimestampMs > clock.nowMs()) {
+      segment.writtenMs = await disk.modifiedMs(`${path}/${name}`)
+    }
+    if (bytes < segment.bytes) {
+      await trimOffsetIndex(disk, path, segment.baseOffset, bytes)
+      damage.push(...(await shortened(disk, path, log, segment)))
+    }
+    if (bytes > segment.bytes) await cut(disk, path, segment.baseOffset, segment.bytes)
+  }
+  // A deleted index must not come back once the level has risen, also one that the previous process deleted.
+  if (mayBeStale && log.segments.some(({ indexed }) => !indexed)) await disk.syncDirectory(path)
+  for (const segment of segments.values()) {
+    if (!seen.has(segment.baseOffset)) damage.push(missing(segment))
+  }
+  return damage
+}
+
+/**
+ * Where a replacement counts, its file takes its place, which is durable before anything relies on it: the last process may
+ * have died before it was. Every other swap file counts for nothing. Returns the folder's entries afterwards.
+ */
+async function finishSwaps(disk: Disk, path: string, log: LogState): Promise<DirectoryEntry[]> {
+  const entries = await disk.list(path)
+  for (const { name } of entries) {
+    const swap = parseSwapFile(name)
+    if (swap === undefined) continue
+    const counts = log.segments.some(
+      ({ baseOffset, revision }) => baseOffset === swap.base && revision === swap.revision,
+    )
+    if (counts) await disk.rename(`${path}/${name}`, segmentFile(path, swap.base, 'log'))
+    else await unlinkIfThere(disk, `${path}/${name}`)
+  }
+  if (log.segments.some(({ revision }) => revision > 0)) await disk.syncDirectory(path)
+  return entries.some(({ name }) => parseSwapFile(name) !== undefined) ? disk.list(path) : entries
+}
+
+function missing({ baseOffset, endOffset, bytes }: SegmentState): SegmentDamage {
+  const [from, to] = [baseOffset, endOffset]
+  return { segment: baseOffset, from, to, position: 0, endPosition: bytes }
+}
+
+async function shortened(disk: Disk, path: string, log: LogState, segment: SegmentState): Promise<SegmentDamage[]> {
+  const { baseOffset: base, endOffset: end, bytes } = segment
+  const file = await disk.open(segmentFile(path, base, 'log'), 'read')
+  try {
+    const damage = await findDamage(file, {
+      base,
+      end,
+      bytes,
+      epochAt: (offset) => (offset < log.localStart ? undefined : log.epochs.epochAt(offset)),
+    })
+    return damage === undefined ? [] : [damage]
+  } finally {
+    await file.close()
+  }
+}
+
+async function cut(disk: Disk, path: string, base: LogState['endOffset'], bytes: number): Promise<void> {
+  await trimOffsetIndex(disk, path, base, bytes)
+  const file = await disk.open(segmentFile(path, base, 'log'), 'write')
+  try {
+    await file.truncate(bytes)
+  } finally {
+    await file.close()
+  }
+}
+
+/** Named as a log's folder is, and not a copy of a live one such as `orders-0.7.20260101`. */
+function isDroppedLog(folder: string, live: ReadonlyMap<string, LogState>): boolean {
+  const [, stem] = /^(.+)\.\d+$/.exec(folder) ?? []
+  return stem !== undefined && !live.has(stem)
+}
+
+/** False: it holds something else than a log's files. */
+async function removeFolder(disk: Disk, path: string): Promise<boolean> {
+  for (const name of (await listIfThere(disk, path)) ?? []) {
+    if (isLogFile(name)) await unlinkIfThere(disk, `${path}/${name}`)
+  }
+  try {
+    await disk.removeDirectory(path)
+    return true
+  } catch (error) {
+    if (isDiskError(error, 'ENOTEMPTY')) return false
+    throw error
+  }
+}
+
+async function inParallel<T>(items: readonly T[], body: (item: T) => Promise<void>): Promise<void> {
+  const queue = items.values()
+  const worker = async (): Promise<void> => {
+    for (const item of queue) await body(item)
+  }
+  await Promise.all(Array.from({ length: DIRECTORIES_AT_ONCE }, worker))
+}

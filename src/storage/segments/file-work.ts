@@ -1,0 +1,161 @@
+// The work on one log's segment files that is running or due. The committer and the file tasks (`log-files.ts`) coordinate through it.
+//
+// Invariants:
+// - while `isBusy`, one task owns the files, and no truncation, install, log start, release, replacement or drop is journaled;
+// - while `isDirect`, the appends from the queue's front are being written to a segment, and no later change is journaled;
+// - no file is written before the journal is durable up to `barrierLsn` (law R3).
+
+import type { Offset } from '../../base/brand.ts'
+import type { Mark, ReplaceOp } from '../log/log-op.ts'
+import type { Extent } from './segment-writer.ts'
+
+/** The changes to files that journaled records call for. */
+export interface Cleanup {
+  /** The base offsets of the segments to delete. */
+  readonly remove: Set<Offset>
+  /** The base offset of the segment to truncate. */
+  cut: Offset | undefined
+  swap: ReplaceOp | undefined
+}
+
+/** Segment writes that are synced and wait for their extent records. */
+export interface Written {
+  readonly extents: readonly Extent[]
+  /** The last append of a direct write; undefined for a writeback. */
+  readonly mark: Mark | undefined
+}
+
+export class FileWork {
+  #isBusy = false
+  #isDirect = false
+  #isJournalOnly = false
+  #isResolvingCut = false
+  #isRollWanted = false
+  #barrierLsn = 0
+  #written: Written | undefined
+  #afterExtents: (() => void)[] | undefined
+  #cleanup: Cleanup | undefined
+  #swap: { readonly base: Offset; readonly done: PromiseWithResolvers<void> } | undefined
+
+  get isBusy(): boolean {
+    return this.#isBusy
+  }
+
+  get isDirect(): boolean {
+    return this.#isDirect
+  }
+
+  beginTask(kind: 'direct' | 'background'): void {
+    this.#isBusy = true
+    this.#isDirect = kind === 'direct'
+  }
+
+  endTask(written: Written | undefined): void {
+    this.#isBusy = false
+    this.#isDirect = false
+    if (written !== undefined) this.#written = written
+  }
+
+  get written(): Written | undefined {
+    return this.#written
+  }
+
+  extentsJournaled(): void {
+    this.#written = undefined
+    this.#isRollWanted = false
+    const waiting = this.#afterExtents
+    this.#afterExtents = undefined
+    for (const action of waiting ?? []) action()
+  }
+
+  /** Runs the action once the log's state includes the finished segment writes, which may be at once. */
+  afterExtents(action: () => void): void {
+    if (this.#written === undefined) action()
+    else (this.#afterExtents ??= []).push(action)
+  }
+
+  /** The active segment is to be closed when the next write to it is journaled. */
+  get isRollWanted(): boolean {
+    return this.#isRollWanted
+  }
+
+  requestRoll(): void {
+    this.#isRollWanted = true
+  }
+
+  cancelRoll(): void {
+    this.#isRollWanted = false
+  }
+
+  /** Appends of any size go to the journal, because a direct write failed with ENOSPC. */
+  get isJournalOnly(): boolean {
+    return this.#isJournalOnly
+  }
+
+  suspendDirectWrites(): void {
+    this.#isJournalOnly = true
+  }
+
+  resumeDirectWrites(): void {
+    this.#isJournalOnly = false
+  }
+
+  /** Begins the look-up of a truncation's file position. False if one is running. */
+  beginResolvingCut(): boolean {
+    if (this.#isResolvingCut) return false
+    this.#isResolvingCut = true
+    return true
+  }
+
+  endResolvingCut(): void {
+    this.#isResolvingCut = false
+  }
+
+  get barrierLsn(): number {
+    return this.#barrierLsn
+  }
+
+  blockUntil(lsn: number): void {
+    this.#barrierLsn = lsn
+  }
+
+  planRemoval(base: Offset): void {
+    const cleanup = this.#planned()
+    cleanup.remove.add(base)
+    if (cleanup.cut === base) cleanup.cut = undefined
+  }
+
+  planCut(base: Offset): void {
+    this.#planned().cut = base
+  }
+
+  /** The replacement is journaled; its file is in place after `endSwap`. */
+  planSwap(base: Offset, op: ReplaceOp): void {
+    this.#planned().swap = op
+    this.#swap = { base, done: Promise.withResolvers() }
+  }
+
+  takeCleanup(): Cleanup | undefined {
+    const cleanup = this.#cleanup
+    this.#cleanup = undefined
+    return cleanup
+  }
+
+  get isSwapping(): boolean {
+    return this.#swap !== undefined
+  }
+
+  /** Resolves when the segment's new file is in place; undefined if the segment is not being replaced. */
+  swapOf(base: Offset): Promise<void> | undefined {
+    return this.#swap?.base === base ? this.#swap.done.promise : undefined
+  }
+
+  endSwap(): void {
+    this.#swap?.done.resolve()
+    this.#swap = undefined
+  }
+
+  #planned(): Cleanup {
+    return (this.#cleanup ??= { remove: new Set(), cut: undefined, swap: undefined })
+  }
+}

@@ -1,0 +1,307 @@
+// Everything that touches the segment files of a running store: direct writes, writeback of journaled tails, the files
+// that truncations, log starts and drops leave behind. One task at a time per log (`file-work.ts`).
+
+import { assert } from '../../base/assert.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
+import { DiskError, type Disk } from '../../env/disk.ts'
+import type { Host, Logger } from '../../env/env.ts'
+import { summarizeBatches } from '../../records/batch-header.ts'
+import { isDiskError, unlinkIfThere } from '../files.ts'
+import type { FileCache } from './file-cache.ts'
+import type { Cleanup, Written } from './file-work.ts'
+import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
+import type { Log } from '../log/log.ts'
+import type { AppendOp, ReplaceOp, TruncateOp } from '../log/log-op.ts'
+import { indexed } from '../log/log-reads.ts'
+import type { NodeState } from '../journal/node-state.ts'
+import { adjoined, type Piece } from '../cache/piece.ts'
+import { StoreError } from '../store.ts'
+import { isLogFile, parseSegmentFile, segmentFile, swapFile } from './segment-files.ts'
+import type { SegmentReader } from './segment-reader.ts'
+import { extentOf, planParts, type SegmentPart, type SegmentWriter, type Extent } from './segment-writer.ts'
+
+export interface LogFilesHooks {
+  wake(log: Log): void
+  unqueued(bytes: number): void
+  /** The file system refused a write for want of space. */
+  noteFull(): void
+  /** Bytes were written to segments. */
+  wrote(bytes: number): void
+  durableLsn(): number
+}
+
+export class LogFiles {
+  readonly #disk: Disk
+  readonly #host: Host
+  readonly #logger: Logger
+  readonly #files: FileCache
+  readonly #indexes: IndexStore
+  readonly #writer: SegmentWriter
+  readonly #reader: SegmentReader
+  readonly #state: NodeState
+  readonly #logsDirectory: string
+  readonly #hooks: LogFilesHooks
+  readonly #running = new Set<Promise<void>>()
+  syncs = 0
+
+  constructor(deps: {
+    readonly disk: Disk
+    readonly host: Host
+    readonly logger: Logger
+    readonly files: FileCache
+    readonly indexes: IndexStore
+    readonly writer: SegmentWriter
+    readonly reader: SegmentReader
+    readonly state: NodeState
+    readonly logsDirectory: string
+    readonly hooks: LogFilesHooks
+  }) {
+    this.#disk = deps.disk
+    this.#host = deps.host
+    this.#logger = deps.logger
+    this.#files = deps.files
+    this.#indexes = deps.indexes
+    this.#writer = deps.writer
+    this.#reader = deps.reader
+    this.#state = deps.state
+    this.#logsDirectory = deps.logsDirectory
+    this.#hooks = deps.hooks
+  }
+
+  /** Large appends: to the segment first, with what of the log is only in the journal; then their extents are journaled. */
+  writeDirect(log: Log, appends: readonly AppendOp[]): void {
+    const pieces = [...log.state.tail, ...appends.map((op) => op.piece)]
+    void this.#task(log, 'direct', async () => {
+      const extents = await this.#write(log, pieces)
+      if (extents === undefined && !log.dropped) {
+        log.files.suspendDirectWrites()
+        log.queue.putBack(appends)
+        return undefined
+      }
+      for (const { piece } of appends) this.#hooks.unqueued(piece.bytes)
+      return extents && { extents, mark: appends.at(-1) }
+    })
+  }
+
+  /** Whether `writeBack` may start now. */
+  canWriteBack(log: Log): boolean {
+    if (log.files.isBusy || log.dropped) return false
+    // What was written last is still in the tail until its extents are journaled.
+    if (log.files.written !== undefined) return false
+    return log.state.tail.length > 0 && log.files.barrierLsn <= this.#hooks.durableLsn()
+  }
+
+  /** Writes what is in the journal only to the log's segments. Resolves when the extents wait for the journal. */
+  writeBack(log: Log): Promise<void> {
+    const pieces = log.state.tail.slice()
+    return this.#task(log, 'background', async () => {
+      const extents = await this.#write(log, pieces)
+      return extents && { extents, mark: undefined }
+    })
+  }
+
+  /** Looks up where in its segment file a truncation cuts. */
+  resolveCut(log: Log, op: TruncateOp): void {
+    const { offset } = op.to
+    const segment = log.state.segments.find((s) => s.baseOffset < offset && s.endOffset > offset)
+    if (segment === undefined || !log.files.beginResolvingCut()) return
+    void this.#run(async () => {
+      const end = segment.endOffset
+      const found = await this.#reader.positionOf(indexed(log, segment), { offset, end })
+      op.keptBytes = found.position
+      if (found.damage !== undefined) log.noteDamage(found.damage)
+      log.files.endResolvingCut()
+      this.#hooks.wake(log)
+    })
+  }
+
+  /**
+   * A truncation, log start or drop is durable: the files follow. `otherWrites` resolves once no snapshot or aborted index is being
+   * written to the log's folder. Such a write would fail if the folder were removed under it, or would leave the folder behind.
+   */
+  mayFollow(log: Log, otherWrites: () => Promise<unknown>): void {
+    if (!this.#state.logs.has(log.incarnation)) {
+      void this.#run(async () => {
+        await otherWrites()
+        await this.#removeFolder(log.state.directory)
+      })
+      return
+    }
+    const cleanup = log.files.takeCleanup()
+    if (cleanup !== undefined) void this.#task(log, 'background', () => this.#cleanUp(log, cleanup))
+  }
+
+  /** Resolves when no task is running. */
+  async idle(): Promise<void> {
+    while (this.#running.size > 0) await Promise.all(this.#running)
+  }
+
+  /** Of a dropped incarnation. What is left of it after a crash goes at the next start. */
+  async #removeFolder(directory: string): Promise<void> {
+    const path = `${this.#logsDirectory}/${directory}`
+    this.#writer.forgetDirectory(path)
+    const names = await listIfThere(this.#disk, path)
+    if (names === undefined) return
+    for (const name of names.filter(isLogFile)) {
+      const segment = parseSegmentFile(name)
+      if (segment?.kind === 'log') await this.#indexes.remove(path, segment.base)
+      await this.#removeFile(`${path}/${name}`)
+    }
+    try {
+      await this.#disk.removeDirectory(path)
+    } catch (error) {
+      if (!isDiskError(error, 'ENOTEMPTY')) throw error
+      this.#logger.info('the folder of a deleted log is not empty, and is left in place', { directory })
+    }
+  }
+
+  /** Undefined if the disk is full. */
+  async #write(log: Log, pieces: readonly Piece[]): Promise<Extent[] | undefined> {
+    const last = log.state.segments.at(-1)
+    // A damaged segment gets no more: it is to be written anew as it is.
+    const open = last !== undefined && last.rolled !== true && log.damages.ofSegment(last.baseOffset) === undefined
+    const parts = planParts(open ? last : undefined, pieces, log.config)
+    for (const { segment, position } of parts) {
+      // Law R3: a write begins where the recorded bytes end. A new segment's file is emptied first.
+      const isPastEnd =
+        last === undefined ||
+        (position === 0 ? segment >= last.endOffset : segment === last.baseOffset && position === last.bytes)
+      assert(isPastEnd, () => `${log.id}: a write at byte ${position} of segment ${segment} would overwrite records`)
+    }
+    try {
+      await this.#writer.write(log.path, parts)
+    } catch (error) {
+      if (!isDiskError(error, 'ENOSPC')) throw error
+      this.#hooks.noteFull()
+      await this.#writer.takeBack(log.path, parts)
+      return undefined
+    }
+    this.syncs += parts.length
+    for (const part of parts) {
+      this.#hooks.wrote(part.bytes)
+      // `flatMap` takes many times as long.
+      const batches = []
+      for (const data of adjoined(part.pieces)) for (const batch of summarizeBatches(data)) batches.push(batch)
+      const segment = indexed(log, { baseOffset: part.segment, bytes: part.position + part.bytes })
+      if (this.#indexes.onWritten(segment, part.position, batches)) {
+        void this.#run(() => this.#indexing(segment, () => this.#indexes.catchUp(segment)))
+      }
+    }
+    this.#sealRolled(log, parts)
+    return parts.map(extentOf)
+  }
+
+  #sealRolled(log: Log, parts: readonly SegmentPart[]): void {
+    const last = log.state.segments.at(-1)
+    const ends = new Map<Offset, number>()
+    if (last !== undefined) ends.set(last.baseOffset, last.bytes)
+    for (const part of parts) ends.set(part.segment, part.position + part.bytes)
+    const active = parts.at(-1)?.segment
+    for (const [base, bytes] of ends) {
+      if (base === active) continue
+      void this.#run(() => this.sealIndex(log, { base, bytes, scan: true }))
+    }
+  }
+
+  /** Makes the index files of a segment that ends at `bytes` durable, so that the next start may believe them. */
+  async sealIndex(
+    log: Log,
+    seal: { readonly base: Offset; readonly bytes: number; readonly scan: boolean },
+  ): Promise<void> {
+    const { truncations } = log
+    const { base, bytes, scan } = seal
+    const wanted = indexed(log, { baseOffset: base, bytes })
+    await this.#indexing(wanted, async () => {
+      if (!(await this.#indexes.seal(wanted, { scan }))) return
+      // A seal can be faster than the journal, and the log's state knows the segment's end only from its last extent.
+      log.files.afterExtents(() => {
+        const segment = log.state.segments.find((s) => s.baseOffset === base)
+        if (segment === undefined || segment.bytes !== bytes) return
+        if (truncations === log.truncations) segment.indexed = true
+      })
+    })
+  }
+
+  /** Background work on an index may fail, also because the segment is deleted meanwhile. Reads then scan the segment. */
+  async #indexing({ directory, base }: IndexedSegment, work: () => Promise<void>): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!(error instanceof StoreError) && !(error instanceof DiskError)) throw error
+      const level = isDiskError(error, 'ENOENT') ? 'debug' : 'warn'
+      this.#logger[level]('a segment could not be indexed', { directory, base, why: error.message })
+    }
+  }
+
+  async #cleanUp(log: Log, { remove, cut, swap }: Cleanup): Promise<undefined> {
+    if (swap !== undefined) await this.#swap(log, swap)
+    const live = new Set(log.state.segments.map(({ baseOffset }) => baseOffset))
+    for (const base of remove) {
+      assert(!live.has(base), () => `${log.id}: segment ${base} is to be deleted, but is still in the log`)
+      await this.#indexes.remove(log.path, base)
+      await this.#removeFile(segmentFile(log.path, base, 'log'))
+    }
+    const segment = log.state.segments.find((s) => s.baseOffset === cut)
+    if (segment === undefined) return
+    try {
+      await this.#indexes.cut(log.path, segment.baseOffset, segment.bytes)
+    } catch (error) {
+      if (!isDiskError(error, 'ENOENT')) throw error
+      // What is missing is known as damage, and need not be cut.
+    }
+  }
+
+  /** A reader that was under way may open it again before it is gone: left open, it would keep its place on the disk. */
+  async #removeFile(path: string): Promise<void> {
+    await this.#files.forget(path)
+    await unlinkIfThere(this.#disk, path)
+    await this.#files.forget(path)
+  }
+
+  /**
+   * The record is durable: the new file takes its place. Whoever read the old one meanwhile reads again, also who is through
+   * before this is: what does not fit the old segment is no damage.
+   */
+  async #swap(log: Log, op: ReplaceOp): Promise<void> {
+    log.restartReads()
+    const base = op.replaced[0]!.baseOffset
+    const path = segmentFile(log.path, base, 'log')
+    await this.#disk.rename(swapFile(log.path, base, op.revision), path)
+    await this.#disk.syncDirectory(log.path)
+    await this.#files.forget(path)
+    await this.#indexes.remove(log.path, base)
+    for (const { baseOffset } of op.replaced) log.damages.healed(baseOffset)
+    // Above a truncation or an install that waits for this swap, memory has other batches than the file, and nothing else has them.
+    log.tail.forget(asOffset(Math.min(op.replaced.at(-1)!.endOffset, log.cleanBelow)))
+    log.restartReads()
+    log.files.endSwap()
+    op.done(true)
+  }
+
+  /** Runs alone on the log's files; the log is woken afterwards. */
+  #task(log: Log, kind: 'direct' | 'background', body: () => Promise<Written | undefined>): Promise<void> {
+    log.files.beginTask(kind)
+    return this.#run(async () => {
+      log.files.endTask(await body())
+      this.#hooks.wake(log)
+    })
+  }
+
+  /** Whatever fails here is neither a full disk nor an index: the files can't be trusted any more. */
+  #run(body: () => Promise<void>): Promise<void> {
+    const running = body()
+      .catch((error: unknown) => this.#host.fatal('a segment file could not be written', error))
+      .finally(() => this.#running.delete(running))
+    this.#running.add(running)
+    return running
+  }
+}
+
+export async function listIfThere(disk: Disk, path: string): Promise<string[] | undefined> {
+  try {
+    return (await disk.list(path)).map((entry) => entry.name)
+  } catch (error) {
+    if (isDiskError(error, 'ENOENT')) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,122 @@
+// Reads whole batches from a segment file, in one trip to the disk where it is known in which place they begin.
+
+import { crc32c } from '../../base/crc32c.ts'
+import { asOffset, type Offset } from '../../base/brand.ts'
+import type { DiskFile } from '../../env/disk.ts'
+import { ATTRIBUTES_AT, BATCH_HEADER_BYTES, crcAt } from '../../records/batch-header.ts'
+import { checkedSummary, scanBatches } from './batch-scan.ts'
+import type { IndexedSegment } from '../indexes/index-store.ts'
+import type { MemoryPool } from '../cache/memory-pool.ts'
+import type { ScanStart } from '../indexes/segment-index.ts'
+import { StoreError, type ReadRequest, type StoredBytes } from '../store.ts'
+
+const READ_BYTES_MIN = 64 * 1024
+const READ_BYTES_MAX = 8 * 1024 * 1024
+
+/** Where a reader that went through a log in order continues. */
+export interface ReadHint {
+  readonly segment: Offset
+  readonly offset: Offset
+  readonly position: number
+}
+
+export interface FileRead {
+  readonly read: StoredBytes
+  readonly hint: ReadHint
+}
+
+/** The first batch that is wanted. `bytes`: of it alone; 0 where that is not known. */
+interface First {
+  readonly position: number
+  readonly baseOffset: Offset
+  readonly bytes: number
+}
+
+/** From the batch that holds `request.from` on; `start` is at it or before it. */
+export async function readBatches(
+  file: Pick<DiskFile, 'read'>,
+  segment: IndexedSegment,
+  request: ReadRequest,
+  how: { readonly start: ScanStart; readonly buffers: MemoryPool },
+): Promise<FileRead> {
+  const { start, buffers } = how
+  const first =
+    start.baseOffset === request.from
+      ? { position: start.position, baseOffset: request.from, bytes: 0 }
+      : await findFirst(file, segment, request.from, start)
+  const { position, baseOffset } = first
+  const left = segment.bytes - position
+  if (left <= 0) throw noBatch(segment, request)
+  let wanted = Math.max(Math.min(request.maxBytes, READ_BYTES_MAX), first.bytes, READ_BYTES_MIN)
+  for (;;) {
+    const { bytes: room, release } = buffers.lend(Math.min(wanted, left))
+    const buffer = room.subarray(0, await file.read(room, position))
+    const read = collect(buffer, segment, request, { position, baseOffset })
+    if (read.bytes > 0) {
+      const hint = { segment: segment.base, offset: read.next, position: position + read.bytes }
+      return { read: { ...read, release }, hint }
+    }
+    // The first batch is returned whole, however large it is.
+    const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }
+    const size = buffer.length < BATCH_HEADER_BYTES ? 0 : checkedSummary(buffer, 0, where).bytes
+    if (size <= buffer.length || size <= wanted) {
+      throw noBatch(segment, request)
+    }
+    wanted = size
+  }
+}
+
+function noBatch(segment: IndexedSegment, { from }: ReadRequest): StoreError {
+  return new StoreError('corrupt', `segment ${segment.base} has no batch for offset ${from}`)
+}
+
+async function findFirst(
+  file: Pick<DiskFile, 'read'>,
+  segment: IndexedSegment,
+  offset: Offset,
+  start: ScanStart,
+): Promise<First> {
+  let first: First = { position: start.position, baseOffset: segment.base, bytes: 0 }
+  const range = { from: start, end: segment.bytes, base: segment.base }
+  await scanBatches(file, range, (batch, position) => {
+    const { baseOffset, bytes } = batch
+    if (position === start.position && position > 0 && baseOffset > offset) {
+      throw new StoreError('corrupt', `offset ${offset} is not at the position that the index gives`)
+    }
+    first = { position, baseOffset, bytes }
+    if (batch.lastOffset >= offset) return false
+    first = { position: position + bytes, baseOffset: asOffset(batch.lastOffset + 1), bytes: 0 }
+    return true
+  })
+  return first
+}
+
+/** The whole, checked batches at the start of `buffer` that belong into the answer. */
+function collect(
+  buffer: Uint8Array,
+  segment: IndexedSegment,
+  request: ReadRequest,
+  at: { readonly position: number; readonly baseOffset: Offset },
+): StoredBytes {
+  let bytes = 0
+  let next = request.from
+  let { baseOffset } = at
+  while (bytes + BATCH_HEADER_BYTES <= buffer.length) {
+    // What lies above is not asked for, and may be bad.
+    if (bytes > 0 && next >= request.below) break
+    const position = at.position + bytes
+    const where = { position, end: segment.bytes, offsetMin: segment.base, baseOffset }
+    const batch = checkedSummary(buffer, bytes, where)
+    const end = bytes + batch.bytes
+    if (batch.baseOffset >= request.below || end > buffer.length) break
+    if (bytes > 0 && end > request.maxBytes) break
+    if (crc32c(buffer.subarray(bytes + ATTRIBUTES_AT, end)) !== crcAt(buffer, bytes)) {
+      throw new StoreError('corrupt', `the batch at offset ${batch.baseOffset} has a wrong CRC`)
+    }
+    bytes = end
+    next = asOffset(batch.lastOffset + 1)
+    baseOffset = next
+  }
+  const chunks = bytes === 0 ? [] : [buffer.subarray(0, bytes)]
+  return { chunks, bytes, next }
+}

@@ -1,0 +1,179 @@
+// Reads batches back from segment files. Every batch is checked (header, order, CRC-32C) before it is given out; a bad
+// one is reported as corruption and never moves the log end (law R5).
+
+import type { Offset } from '../../base/brand.ts'
+import { scanBatches } from './batch-scan.ts'
+import type { FileCache } from './file-cache.ts'
+import { isDiskError } from '../files.ts'
+import { findDamage, type SegmentDamage, type SuspectSegment } from '../recovery/find-damage.ts'
+import type { IndexedSegment, IndexStore } from '../indexes/index-store.ts'
+import { type FileRead, readBatches, type ReadHint } from './read-batches.ts'
+import { MemoryPool } from '../cache/memory-pool.ts'
+import type { ScanStart } from '../indexes/segment-index.ts'
+import { segmentFile } from './segment-files.ts'
+import { StoreError, type ReadRequest } from '../store.ts'
+
+const START: ScanStart = { position: 0 }
+
+export class SegmentReader {
+  readonly #files: FileCache
+  readonly #indexes: IndexStore
+  readonly #buffers = new MemoryPool()
+
+  constructor(files: FileCache, indexes: IndexStore) {
+    this.#files = files
+    this.#indexes = indexes
+  }
+
+  /** Whole batches from the one that holds `from`, of this segment only; none of what is damaged. */
+  async read(
+    segment: IndexedSegment,
+    request: ReadRequest,
+    how: { readonly hint: ReadHint | undefined; readonly damage: SegmentDamage | undefined },
+  ): Promise<FileRead> {
+    const path = segmentFile(segment.directory, segment.base, 'log')
+    const { hint, damage } = how
+    const buffers = this.#buffers
+    if (damage !== undefined) {
+      const part = goodPart(segment, damage, request)
+      return this.#files.use(path, (file) =>
+        readBatches(file, part.segment, part.request, { start: part.start, buffers }),
+      )
+    }
+    const index = hint === undefined ? await this.#indexes.ensure(segment, 'offsets') : undefined
+    const from: ScanStart =
+      hint !== undefined ? { position: hint.position, baseOffset: hint.offset } : (index?.lookup(request.from) ?? START)
+    try {
+      return await this.#files.use(path, (file) => readBatches(file, segment, request, { start: from, buffers }))
+    } catch (error) {
+      if (!(error instanceof StoreError) || from.position === 0) throw error
+    }
+    // Where the index or the hint points there is no such batch: either is only a cache, the segment itself decides.
+    await this.#indexes.distrust(segment.directory, segment.base)
+    return this.#files.use(path, (file) => readBatches(file, segment, request, { start: START, buffers }))
+  }
+
+  /** As `read` of a sound segment, but it fails where the hint is wrong, and changes nothing. */
+  readAt(segment: IndexedSegment, request: ReadRequest, hint: ReadHint): Promise<FileRead> {
+    const start = { position: hint.position, baseOffset: hint.offset }
+    return this.#files.use(segmentFile(segment.directory, segment.base, 'log'), (file) =>
+      readBatches(file, segment, request, { start, buffers: this.#buffers }),
+    )
+  }
+
+  /**
+   * The file position of the batch at `offset`, a batch border inside the segment, which ends at `end`. Where it lies in what
+   * is damaged, some position in there: what is kept of it is no more than damage, which is given as well.
+   */
+  async positionOf(
+    segment: IndexedSegment,
+    cut: { readonly offset: Offset; readonly end: Offset },
+  ): Promise<{ readonly position: number; readonly damage: SegmentDamage | undefined }> {
+    const { offset } = cut
+    const whole = { from: START, end: segment.bytes, base: segment.base }
+    try {
+      return { position: await this.#positionIn(segment, offset, whole), damage: undefined }
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      const { base, bytes } = segment
+      const suspect = { base, end: cut.end, bytes, epochAt: () => undefined }
+      const damage = await this.findDamage(segment.directory, suspect)
+      if (damage === undefined) throw error
+      return { position: await this.#positionBeside(segment, offset, damage), damage }
+    }
+  }
+
+  async #positionBeside(segment: IndexedSegment, offset: Offset, damage: SegmentDamage): Promise<number> {
+    const { base, bytes } = segment
+    if (offset > damage.from && offset < damage.to) return Math.max(1, damage.position)
+    if (offset <= damage.from) {
+      return this.#positionIn(segment, offset, { from: START, end: damage.position, base })
+    }
+    const from = { position: damage.endPosition, baseOffset: damage.to }
+    return this.#positionIn(segment, offset, { from, end: bytes, base })
+  }
+
+  /** What of the segment is bad, if anything is. */
+  findDamage(directory: string, segment: SuspectSegment): Promise<SegmentDamage | undefined> {
+    const path = segmentFile(directory, segment.base, 'log')
+    return this.#files
+      .use(path, (file) => findDamage(file, segment))
+      .catch((error: unknown) => {
+        if (!isDiskError(error, 'ENOENT')) throw error
+        return findDamage(undefined, segment)
+      })
+  }
+
+  async #positionIn(
+    segment: IndexedSegment,
+    offset: Offset,
+    range: { readonly from: ScanStart; readonly end: number; readonly base: Offset },
+  ): Promise<number> {
+    const path = segmentFile(segment.directory, segment.base, 'log')
+    let found = range.end
+    await this.#files.use(path, (file) =>
+      scanBatches(file, range, (batch, position) => {
+        if (batch.lastOffset < offset) return true
+        if (batch.baseOffset < offset) {
+          throw new StoreError('corrupt', `offset ${offset} lies inside a batch of ${path}`)
+        }
+        found = position
+        return false
+      }),
+    )
+    return found
+  }
+
+  /** The first batch from `from` on with a max timestamp of at least `timestampMs`; with `damage`, on that side of it where `from` is. */
+  async seekTimestamp(
+    segment: IndexedSegment,
+    timestampMs: number,
+    from: Offset,
+    damage?: SegmentDamage,
+  ): Promise<Offset | undefined> {
+    const path = segmentFile(segment.directory, segment.base, 'log')
+    const search = async (start: ScanStart, end = segment.bytes): Promise<Offset | undefined> => {
+      let found: Offset | undefined
+      await this.#files.use(path, (file) =>
+        scanBatches(file, { from: start, end, base: segment.base }, (batch) => {
+          if (batch.lastOffset < from || batch.maxTimestampMs < timestampMs) return true
+          found = batch.baseOffset
+          return false
+        }),
+      )
+      return found
+    }
+    if (damage !== undefined) {
+      if (from < damage.to) return search(START, damage.position)
+      return search({ position: damage.endPosition, baseOffset: damage.to })
+    }
+    const start = (await this.#indexes.ensure(segment, 'times')).lookupTimestamp(timestampMs)
+    try {
+      return await search(start)
+    } catch (error) {
+      if (!(error instanceof StoreError) || start.position === 0) throw error
+    }
+    await this.#indexes.distrust(segment.directory, segment.base)
+    return search(START)
+  }
+}
+
+/** Whether an error says that bytes of a segment are not as they were written, or not there. */
+export function isDamage(error: unknown): boolean {
+  if (error instanceof StoreError) return error.code === 'corrupt'
+  return isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO')
+}
+
+/** The part of a damaged segment that the request begins in: before or behind the damage. No index knows of either. */
+function goodPart(
+  segment: IndexedSegment,
+  damage: SegmentDamage,
+  request: ReadRequest,
+): { readonly segment: IndexedSegment; readonly request: ReadRequest; readonly start: ScanStart } {
+  if (request.from >= damage.to) {
+    const start = { position: damage.endPosition, baseOffset: damage.to }
+    return { segment, request, start }
+  }
+  const below = request.below < damage.from ? request.below : damage.from
+  return { segment: { ...segment, bytes: damage.position }, request: { ...request, below }, start: START }
+}

@@ -1,0 +1,117 @@
+// Closes a log's active segment once it is `segment.ms` old, whether or not more records arrive. Retention, compaction and tiered
+// storage all need closed segments, and a slow log would otherwise keep its records in the journal for hours.
+//
+// The age is measured by this node's clock, not by record timestamps: a backfill of old records would get a segment per second, and
+// a record from the future would keep its segment open. A roll is not journaled. After a restart the last segment is open again, as
+// old as its first timestamp says.
+
+import type { Offset } from '../../base/brand.ts'
+import { TIMER_MS_MAX, type Clock, type Timer, type Timers } from '../../env/env.ts'
+import type { Log } from '../log/log.ts'
+import type { LogState } from '../journal/log-state.ts'
+import { firstTimestampOf } from '../cache/piece.ts'
+
+interface ActiveSegment {
+  readonly base: Offset
+  /** When it got its first record, by the monotonic clock. */
+  openedMs: number
+  timer: Timer | undefined
+}
+
+export interface SegmentRollsDeps {
+  readonly clock: Clock
+  readonly timers: Timers
+  readonly delayMsMin: number
+  /** Queues a writeback of the log's tail. */
+  readonly writeBack: (log: Log) => void
+}
+
+export class SegmentRolls {
+  readonly #deps: SegmentRollsDeps
+  /** Only logs whose active segment holds records. */
+  readonly #active = new Map<Log, ActiveSegment>()
+  #closed = false
+
+  constructor(deps: SegmentRollsDeps) {
+    this.#deps = deps
+  }
+
+  /** For a log that recovery found. */
+  adopt(log: Log): void {
+    const { segments, tail } = log.state
+    const firstMs = segments.at(-1)?.firstTimestampMs ?? (tail[0] ? firstTimestampOf(tail[0]) : -1)
+    this.#track(log, firstMs < 0 ? 0 : Math.max(0, this.#deps.clock.nowMs() - firstMs))
+  }
+
+  /** After the log's journaled state has changed. */
+  changed(log: Log): void {
+    if (activeBase(log.state) !== this.#active.get(log)?.base) this.#track(log, 0)
+  }
+
+  /** After `segment.ms` has changed. */
+  reschedule(log: Log): void {
+    const active = this.#active.get(log)
+    if (active !== undefined) this.#schedule(log, active)
+  }
+
+  /** See `StoredLog.roll`. */
+  rollNow(log: Log): void {
+    const active = this.#active.get(log)
+    if (active === undefined) return
+    active.openedMs = -Infinity
+    this.#schedule(log, active)
+    this.#roll(log)
+  }
+
+  forget(log: Log): void {
+    this.#active.get(log)?.timer?.cancel()
+    this.#active.delete(log)
+    log.files.cancelRoll()
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const log of this.#active.keys()) this.forget(log)
+  }
+
+  #track(log: Log, ageMs: number): void {
+    this.forget(log)
+    const base = activeBase(log.state)
+    if (base === undefined || log.dropped || this.#closed) return
+    const active = { base, openedMs: this.#deps.clock.monotonicMs() - ageMs, timer: undefined }
+    this.#active.set(log, active)
+    this.#schedule(log, active)
+  }
+
+  #remainingMs(log: Log, active: ActiveSegment): number {
+    return active.openedMs + log.config.segmentMs - this.#deps.clock.monotonicMs()
+  }
+
+  #schedule(log: Log, active: ActiveSegment): void {
+    active.timer?.cancel()
+    const delayMs = Math.max(this.#remainingMs(log, active), this.#deps.delayMsMin)
+    active.timer = this.#deps.timers.after(Math.min(delayMs, TIMER_MS_MAX), () => {
+      // Scheduled again until the roll is done: a writeback fails on a full disk.
+      this.#schedule(log, active)
+      if (this.#remainingMs(log, active) <= 0) this.#roll(log)
+    })
+  }
+
+  #roll(log: Log): void {
+    const { state } = log
+    if (state.tail.length > 0 || log.files.isBusy || log.files.written !== undefined) {
+      // The committer closes the segment when it journals the extents of the write.
+      log.files.requestRoll()
+      this.#deps.writeBack(log)
+      return
+    }
+    state.roll()
+    this.changed(log)
+  }
+}
+
+/** The base offset of the active segment, which may be in the journal only; undefined while it holds no record. */
+function activeBase({ segments, tail }: LogState): Offset | undefined {
+  const last = segments.at(-1)
+  return last === undefined || last.rolled === true ? tail[0]?.base : last.baseOffset
+}

@@ -1,0 +1,28 @@
+// What an extent record says of the bytes in a segment.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { crc32c } from '../../base/crc32c.ts'
+import { summarizeBatches } from '../../records/batch-header.ts'
+import { dataOf, newPiece } from '../cache/piece.ts'
+import { extentOf, planParts } from './segment-writer.ts'
+import { SMALL_LOG, testBatch } from '../testing/batches.ts'
+
+test('the CRC of an extent is that of its bytes, also where it is made of those of the batches', () => {
+  const sizes = [[100], [5_000], [4_000, 70_000, 30], [9_000, 9_000]]
+  let baseOffset = 0
+  const pieces = sizes.map((payloads) => {
+    const parts = payloads.map((payloadBytes) =>
+      testBatch({ baseOffset: baseOffset++, epoch: 1, count: 1, payloadBytes }),
+    )
+    const data = Buffer.concat(parts)
+    const batches = summarizeBatches(data)
+    const [base, end] = [batches[0]!.baseOffset, batches.at(-1)!.lastOffset + 1]
+    const piece = { base, end: end as typeof base, bytes: data.length, maxTimestampMs: 1 }
+    return newPiece(piece, data, 0)
+  })
+  const parts = planParts(undefined, pieces, { ...SMALL_LOG, segmentBytes: 1 << 20 })
+  assert.equal(parts.length, 1)
+  const all = Buffer.concat(pieces.map(dataOf))
+  assert.equal(extentOf(parts[0]!).crc, crc32c(all))
+})

@@ -1,0 +1,61 @@
+// Files that others leave in the data directory keep no node from starting.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { append, create, DIRECTORY, found, World } from '../testing/world.ts'
+
+test('a file among the folders of the logs keeps nothing from opening', async () => {
+  const world = new World()
+  const store = await world.open()
+  const log = create(store)
+  const sent = append(log)
+  await world.do(store.close())
+  // As a file manager leaves it (macOS).
+  const file = await world.do(world.env.disk.open(`${DIRECTORY}/logs/.DS_Store`, 'create'))
+  await world.do(file.close())
+  world.host.kill()
+  assert.deepEqual(await world.read(found(await world.open())), Buffer.from(sent))
+})
+
+async function put(world: World, path: string): Promise<void> {
+  await world.do(world.env.disk.makeDirectory(path.slice(0, path.lastIndexOf('/'))))
+  await world.do((await world.do(world.env.disk.open(path, 'create'))).close())
+}
+
+test('a start deletes the files of dropped logs, and nothing that someone else has put there', async () => {
+  const world = new World()
+  const store = await world.open()
+  append(create(store))
+  await world.do(store.close())
+  const segment = `${'0'.repeat(20)}.log`
+  const foreign = [`a.1.bak/${segment}`, `a.1.20260101/${segment}`, 'lost+found/#12', 'b.9/saved/x']
+  for (const path of [...foreign, `b.9/${segment}`]) await put(world, `${DIRECTORY}/logs/${path}`)
+  world.host.kill()
+  await world.open()
+  for (const path of foreign) assert.equal(await world.bytesOf(`${DIRECTORY}/logs/${path}`), 0)
+  assert.equal(await world.bytesOf(`${DIRECTORY}/logs/b.9/${segment}`), undefined)
+})
+
+test('a folder inside a dropped log does not end the process', async () => {
+  const world = new World()
+  const store = await world.open()
+  append(create(store))
+  await put(world, `${DIRECTORY}/logs/a.1/saved/x`)
+  store.drop(found(store).id)
+  await world.do(store.close())
+  assert.deepEqual(world.host.fatals, [])
+  assert.equal(await world.bytesOf(`${DIRECTORY}/logs/a.1/saved/x`), 0)
+})
+
+test('segments without an identity file and a checkpoint are refused, not deleted', async () => {
+  const world = new World()
+  const store = await world.open()
+  const { length } = append(create(store))
+  await world.do(store.close())
+  for (const name of ['chronik.json', 'checkpoint']) {
+    await world.do(world.env.disk.unlink(`${DIRECTORY}/${name}`))
+  }
+  world.host.kill()
+  await assert.rejects(world.open(), /holds data \(logs\/a\.1\)/)
+  assert.equal(await world.bytesOf(`${DIRECTORY}/logs/a.1/${'0'.repeat(20)}.log`), length)
+})

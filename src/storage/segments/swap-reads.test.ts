@@ -1,0 +1,75 @@
+// A reader that was under way when compaction puts a new file in a segment's place: what it finds there is no damage.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { fillerBatch } from '../../records/filler.ts'
+import type { Damage } from '../store.ts'
+import { SMALL_LOG, SMALL_STORE } from '../testing/batches.ts'
+import { append, create, position, World } from '../testing/world.ts'
+
+const LARGE = SMALL_STORE.directBytesMin + 500
+const FILE = '/data/logs/a.1/00000000000000000000.log'
+
+test('a search that opens the new file before its swap is through reports no damage', async () => {
+  const world = new World()
+  const store = await world.open({ tailCacheBytes: 1, maxOpenFiles: 1 })
+  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * LARGE })
+  for (let i = 0; i < 6; i++) append(log, LARGE)
+  await world.do(store.flush())
+  const heard: Damage[] = []
+  log.onDamage((damage) => heard.push(damage))
+  const [first, second] = log.segments()
+  assert.ok(first !== undefined && second !== undefined)
+  const rewriter = await world.do(log.rewriteSegments({ from: first.baseOffset, to: first.endOffset }))
+  assert.ok(rewriter !== undefined)
+  const filler = fillerBatch(asOffset(0), asOffset(first.endOffset - 1), asLeaderEpoch(1))
+  await world.do(rewriter.write(filler))
+  // Another file is the one that is open.
+  const read = (from: number) => (async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))()
+  await world.do(read(second.baseOffset))
+  const { disk } = world
+  disk.holds = ({ operation, path }) => operation === 'open' && path === FILE
+  const reading = log.seekTimestamp(1000, log.end.offset)
+  await world.pass(100)
+  assert.equal(disk.held, 1)
+  let renamed = false
+  disk.holds = ({ operation, path }) => {
+    renamed ||= operation === 'rename' && path === FILE
+    return renamed && operation === 'syncDirectory'
+  }
+  const committing = rewriter.commit({ tombstonesRemovedBelow: asOffset(0) })
+  await world.pass(100)
+  assert.ok(renamed)
+  disk.begin(({ operation }) => operation === 'open')
+  await world.pass(100)
+  disk.release()
+  assert.equal(await world.do(committing), true)
+  assert.equal(await world.do(reading), first.endOffset)
+  assert.deepEqual(heard, [])
+})
+
+test('what was appended behind a truncation that waits for a swap is read from memory', async () => {
+  const world = new World()
+  const store = await world.open()
+  const log = create(store, 'a', { ...SMALL_LOG, segmentBytes: 3 * (LARGE + 100) })
+  for (let i = 0; i < 6; i++) append(log, LARGE)
+  await world.do(store.flush())
+  const rewriter = await world.do(log.rewriteSegments({ from: asOffset(0), to: asOffset(3) }))
+  assert.ok(rewriter !== undefined)
+  for (const at of [0, 1, 2]) {
+    await world.do(rewriter.write(fillerBatch(asOffset(at), asOffset(at), asLeaderEpoch(1))))
+  }
+  world.disk.holds = ({ operation }) => operation === 'rename'
+  const committing = rewriter.commit({ tombstonesRemovedBelow: asOffset(0) })
+  await world.pass(100)
+  assert.equal(world.disk.held, 1)
+  log.truncate(position(1, 1))
+  log.startEpoch(asLeaderEpoch(2))
+  const appended = [append(log), append(log), append(log)]
+  world.disk.release()
+  assert.equal(await world.do(committing), true)
+  const request = { from: asOffset(1), below: asOffset(4), maxBytes: 1 << 20 }
+  const { chunks } = await world.do((async () => log.read(request))())
+  assert.deepEqual(Buffer.concat(chunks), Buffer.concat(appended))
+})

@@ -1,0 +1,42 @@
+// What is in the bucket of a topic that is tiered no longer (KIP-950). The leader says in the metadata where its own disk begins, the log
+// start moves there, and the manifest follows. Later leaders keep to that, also where their disks begin later: what lies above stays in the
+// bucket until the log start has passed it.
+
+import { asOffset } from '../../base/brand.ts'
+import type { TopicConfigs } from '../../base/config/topic-configs.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import type { TierMetadata } from './clean-metadata.ts'
+
+export interface TierEnd {
+  readonly config: Pick<TopicConfigs, 'remote.log.delete.on.disable' | 'remote.storage.enable'>
+  readonly log: Pick<ReplicatedLog, 'id' | 'localStart' | 'logStart' | 'role'>
+  deleteRecords(offset: number): Promise<unknown>
+}
+
+/** Does nothing where nothing is to be done. */
+export async function endTier(
+  replica: TierEnd,
+  metadata: Pick<TierMetadata, 'catchUp' | 'change' | 'tiers'>,
+): Promise<void> {
+  const { log } = replica
+  if (!isToEnd(replica, metadata.tiers.get(log.id))) return
+  // This node may not have heard yet that the topic is tiered again, or where an earlier leader has ended it.
+  if (!(await metadata.catchUp())) return
+  const state = metadata.tiers.get(log.id)
+  if (!isToEnd(replica, state)) return
+  if (state.endedAt === undefined) {
+    const to = { ...state, endedAt: asOffset(log.localStart) }
+    const { manifest: before } = state
+    if ((await metadata.change({ log: log.id, epoch: log.role.epoch, before, to })) !== 'done') return
+  }
+  // Another leader may have been first.
+  const endedAt = metadata.tiers.get(log.id)?.endedAt
+  if (endedAt !== undefined) await replica.deleteRecords(Math.min(endedAt, log.localStart))
+}
+
+function isToEnd({ config, log }: TierEnd, state: TierState | undefined): state is TierState {
+  if (config['remote.storage.enable'] || !config['remote.log.delete.on.disable']) return false
+  if (state === undefined || log.role.kind !== 'leader') return false
+  return log.localStart > log.logStart && (state.endedAt ?? Infinity) > log.logStart
+}

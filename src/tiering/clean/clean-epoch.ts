@@ -1,0 +1,38 @@
+// A leader that copies nothing leaves the epoch of an earlier one in force, and what that one uploaded last can't be told from what it may
+// still commit. So the leader writes the same manifest under its own epoch, which refuses all earlier ones.
+
+import type { LeaderEpoch, LogId } from '../../base/brand.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import type { Random } from '../../env/env.ts'
+import { objectBody } from '../../objects/object-body.ts'
+import type { ObjectStore } from '../../objects/object-store.ts'
+import type { TierMetadata } from './clean-metadata.ts'
+import { encodeManifest } from '../manifest-codec.ts'
+import { NewObjectNames, tieredPartitionOf } from '../object-names.ts'
+import type { TierLists } from '../tier-list.ts'
+
+export interface EpochParts {
+  readonly store: Pick<ObjectStore, 'delete' | 'put'>
+  readonly lists: Pick<TierLists, 'open'>
+  readonly metadata: Pick<TierMetadata, 'change'>
+  readonly random: Pick<Random, 'bytes'>
+}
+
+/** `epoch`: in which this node leads the partition. True: it is in force. Fails with ObjectStoreError. */
+export async function takeTier(
+  { store, lists, metadata, random }: EpochParts,
+  log: LogId,
+  state: TierState,
+  epoch: LeaderEpoch,
+): Promise<boolean> {
+  const { manifest } = await lists.open(state.manifest)
+  const name = new NewObjectNames(tieredPartitionOf(log), epoch, random).manifest()
+  const bytes = encodeManifest({ ...manifest, garbage: [...manifest.garbage, state.manifest] })
+  await store.put(name, objectBody(bytes))
+  const { start, end, segments, bytes: tierBytes } = state
+  const to = { manifest: name, start, end, segments, bytes: tierBytes }
+  const outcome = await metadata.change({ log, epoch, before: state.manifest, to })
+  // Where it may come into force yet, whoever leads next finds what is left of it.
+  if (outcome === 'refused') await store.delete([name])
+  return outcome === 'done'
+}

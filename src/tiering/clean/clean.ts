@@ -1,0 +1,172 @@
+// Keeps the bucket clean, on every node: of what deleted topics leave there, of topics that are tiered no longer, and of orphans. None of
+// it is urgent, and all of it can be done again: whatever fails is tried the next time.
+
+import type { TopicConfigs } from '../../base/config/topic-configs.ts'
+import type { Metrics } from '../../base/metrics/registry.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { Turns } from '../../env/turns.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { cleanDeletedTopic, deletedTopics } from './clean-deleted.ts'
+import { endTier } from './clean-disabled.ts'
+import { takeTier } from './clean-epoch.ts'
+import type { TierMetadata } from './clean-metadata.ts'
+import { CleanMetrics } from './clean-metrics.ts'
+import { type FoundOrphans, type Inspect, OrphanCheck, type OrphanPage, TOPICS_LEFT } from './orphan-check.ts'
+import { orphansOf } from './orphans.ts'
+import type { TierLists } from '../tier-list.ts'
+import { TIER_PACE, type TierPace } from '../tier-pace.ts'
+
+const FAILURES_TOLD_MS = 60 * 60_000
+/** Nodes that were started together don't all look at once: the first time they do within this part of the time. */
+const FIRST_CHECK = 1 / 4
+
+/** A partition as this node has it. */
+export interface TieredReplica {
+  readonly topic: string
+  readonly config: TopicConfigs
+  readonly log: Pick<ReplicatedLog, 'bytes' | 'id' | 'localStart' | 'logStart' | 'role' | 'segments'>
+  deleteRecords(offset: number): Promise<unknown>
+}
+
+export interface TierCleanerOptions {
+  readonly env: Pick<Env, 'clock' | 'log' | 'random' | 'timers'>
+  readonly bucket: { readonly store: ObjectStore; readonly lists: TierLists }
+  readonly metadata: TierMetadata
+  readonly metrics: Metrics
+  readonly replicas: () => Iterable<TieredReplica>
+  /** Whether this node leads the metadata: then it cleans up after deleted topics. Two at a time do no harm. */
+  readonly isController: () => boolean
+  readonly pace?: TierPace
+}
+
+export class TierCleaner {
+  readonly #options: TierCleanerOptions
+  readonly #check: OrphanCheck
+  readonly #metrics: CleanMetrics
+  readonly #failures: QuietLog
+  readonly #pace: TierPace
+  readonly #timers = new Set<Timer>()
+  #closed = false
+
+  constructor(options: TierCleanerOptions) {
+    const { env, bucket, metadata, metrics, replicas } = options
+    this.#options = options
+    this.#pace = options.pace ?? TIER_PACE
+    this.#check = new OrphanCheck(bucket, metadata, env)
+    this.#metrics = new CleanMetrics(metrics, { replicas, metadata })
+    this.#failures = new QuietLog({ clock: env.clock, log: env.log, intervalMs: FAILURES_TOLD_MS })
+  }
+
+  start(): void {
+    const { random } = this.#options.env
+    const { cleanMs, orphansMs } = this.#pace
+    this.#every(cleanMs, cleanMs, () => this.clean())
+    this.#every(orphansMs, random.below(orphansMs * FIRST_CHECK), () => this.removeOrphans())
+  }
+
+  close(): void {
+    this.#closed = true
+    for (const timer of this.#timers) timer.cancel()
+    this.#timers.clear()
+  }
+
+  /** By hand: those of some partitions, whoever leads them, after `after`. Fails with ObjectStoreError. */
+  async checkOrphans(remove: boolean, after?: string, inspect?: Inspect): Promise<OrphanPage> {
+    const page = await this.#check.some({ remove }, after, inspect)
+    this.#metrics.count(page, remove)
+    return page
+  }
+
+  /** What is to be done soon. */
+  async clean(): Promise<void> {
+    const { bucket, metadata, env, isController, replicas } = this.#options
+    const turns = new Turns(env.timers)
+    for await (const replica of turns.each([...replicas()])) {
+      await this.#attempt(() => endTier(replica, metadata))
+    }
+    if (!isController()) return
+    for (const [topicId, tiers] of await deletedTopics(metadata, turns)) {
+      await this.#attempt(async () => {
+        await cleanDeletedTopic(bucket.store, metadata, topicId, tiers)
+        env.log.info('deleted the objects of a deleted topic', { topicId })
+      })
+    }
+  }
+
+  /** Of the partitions that this node leads, and of topics that are gone. What is younger than a day stays, in case somebody erred. */
+  async removeOrphans(): Promise<void> {
+    const { env, isController, replicas } = this.#options
+    const options = { remove: true, beforeMs: env.clock.nowMs() - this.#pace.orphansMs }
+    for await (const { log } of new Turns(env.timers).each([...replicas()])) {
+      await this.#attempt(async () => {
+        if (await this.#isInForce(log)) this.#tell(await this.#check.ofPartition(log.id, options))
+      })
+    }
+    if (!isController()) return
+    await this.#attempt(async () => {
+      let after: string | undefined
+      do {
+        const page = await this.#check.some({ ...options, sparesTopics: true }, after ?? TOPICS_LEFT)
+        this.#tell(page)
+        after = page.next
+      } while (after !== undefined)
+    })
+  }
+
+  /** This node leads the partition, and the metadata refuses what earlier leaders may still ask for. */
+  async #isInForce(log: TieredReplica['log']): Promise<boolean> {
+    const { bucket, metadata, env } = this.#options
+    const { id, role } = log
+    const state = metadata.tiers.get(id)
+    if (state === undefined || role.kind !== 'leader' || !role.established) return false
+    // Objects that seem to be left may have what lies between, where the cluster lost the newest of its metadata.
+    if (log.localStart > Math.max(log.logStart, state.end.offset)) return false
+    const { epoch } = role
+    if (state.epoch >= epoch) return true
+    for await (const objects of orphansOf(bucket, id, { ...state, epoch })) {
+      if (objects.length === 0) continue
+      return takeTier({ ...bucket, metadata, random: env.random }, id, state, epoch)
+    }
+    return false
+  }
+
+  #tell(found: FoundOrphans): void {
+    const { count, bytes, objects } = found
+    if (count === 0) return
+    this.#metrics.count(found, true)
+    const first = objects[0]?.name
+    this.#options.env.log.info('deleted orphaned objects from the bucket', { count, bytes, first })
+  }
+
+  /** One that fails does not keep the others from it. */
+  async #attempt(act: () => Promise<void>): Promise<void> {
+    if (this.#closed) return
+    try {
+      await act()
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError) || this.#closed) throw error
+      this.#metrics.failed.add()
+      this.#failures.warn('cleanup of the bucket failed; retrying', { error: error.message })
+    }
+  }
+
+  /** The next run begins when the last has ended. */
+  #every(intervalMs: number, delayMs: number, run: () => Promise<void>): void {
+    const timer = this.#options.env.timers.after(delayMs, () => {
+      this.#timers.delete(timer)
+      run()
+        .catch((error: unknown) => {
+          if (this.#closed) return
+          this.#options.env.log.error('cleanup of the bucket failed unexpectedly; retrying', {
+            error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+          })
+        })
+        .finally(() => {
+          if (!this.#closed) this.#every(intervalMs, intervalMs, run)
+        })
+    })
+    this.#timers.add(timer)
+  }
+}

@@ -1,0 +1,100 @@
+// The last check before objects are deleted, independent of the caller's reasoning and of the fence.
+//
+// A caller proves that an object is garbage in this cluster's history. That is not enough if a copy of the cluster has continued the
+// partition in the same folder, since the two share their older objects. Whoever continues a partition deletes the manifest that it
+// replaced. So objects go only while the manifest that this cluster committed is still in the store, or no other manifest is.
+
+import { assert } from '../../base/assert.ts'
+import { asLogId, asOffset, type LogId } from '../../base/brand.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
+import type { TierMetadata } from './clean-metadata.ts'
+import { isManifest, tieredPartitionOf } from '../object-names.ts'
+import { madeObject } from './orphan-names.ts'
+import { objectsOfPartition } from './orphans.ts'
+import type { TierList, TierLists } from '../tier-list.ts'
+import { objectProblem } from '../verify-object.ts'
+
+export interface DeletionGuardOptions {
+  readonly store: Pick<ObjectStore, 'get' | 'list'>
+  readonly lists: Pick<TierLists, 'open'>
+  readonly metadata: Pick<TierMetadata, 'catchUp' | 'hasTopic' | 'tiers'>
+  readonly log: QuietLog
+}
+
+const PARTITIONS_AT_ONCE = 8
+
+export class DeletionGuard {
+  readonly #options: DeletionGuardOptions
+
+  constructor(options: DeletionGuardOptions) {
+    this.#options = options
+  }
+
+  /** Those of `names` that may be deleted. The others stay in the bucket as orphans. Fails with ObjectStoreError. */
+  async approve(names: readonly string[]): Promise<readonly string[]> {
+    const partitions = [...Map.groupBy(names, logOf)]
+    const approved: string[] = []
+    for (let at = 0; at < partitions.length; at += PARTITIONS_AT_ONCE) {
+      const some = partitions.slice(at, at + PARTITIONS_AT_ONCE)
+      const verdicts = await Promise.all(some.map(([log, own]) => this.#mayDelete(log, own)))
+      approved.push(...some.flatMap(([, own], i) => (verdicts[i] ? own : [])))
+    }
+    return approved
+  }
+
+  async #mayDelete(log: LogId, names: readonly string[]): Promise<boolean> {
+    const { store, metadata } = this.#options
+    const manifest = metadata.tiers.get(log)?.manifest
+    // Nothing was committed: these are failed uploads, or what a deleted topic left after its tier was dropped.
+    if (manifest === undefined) return true
+    if ((await objectProblem(store, { name: manifest })) === undefined) {
+      if (metadata.hasTopic(tieredPartitionOf(log).topicId)) await this.#assertUnlisted(manifest, names)
+      return true
+    }
+    if (!(await metadata.catchUp())) {
+      throw new ObjectStoreError(
+        'unavailable',
+        'a deletion from tiered storage cannot be verified as safe without a controller',
+      )
+    }
+    // This cluster's own leader replaced it.
+    if (metadata.tiers.get(log)?.manifest !== manifest) return this.#mayDelete(log, names)
+    for await (const objects of objectsOfPartition(store, log)) {
+      const other = objects.find(({ name }) => isManifest(name))
+      if (other === undefined) continue
+      const message =
+        'objects are not deleted: the bucket has a different manifest (list of tiered segments) than ' +
+        'the one this cluster committed, so a clone of this cluster may be using the objects'
+      this.#options.log.warn(message, { missing: manifest, found: other.name })
+      return false
+    }
+    return true
+  }
+
+  async #assertUnlisted(name: string, names: readonly string[]): Promise<void> {
+    const list = await this.#options.lists.open(name)
+    const { pages, setAside } = list.manifest
+    const lists = new Set([name, ...setAside, ...pages.map((page) => page.name)])
+    for (const one of names) {
+      const isListed = lists.has(one) || (await listsSegment(list, one))
+      assert(!isListed, () => `${one} is to be deleted, but ${name} lists it`)
+    }
+  }
+}
+
+/** A segment's name begins with its first offset, so one page at most is read. */
+async function listsSegment(list: TierList, name: string): Promise<boolean> {
+  const [, offset] = /\/(\d{20})-/.exec(name) ?? []
+  if (offset === undefined) return false
+  for await (const { records, extras } of list.from(asOffset(Number(offset)))) {
+    return name === records || name === extras
+  }
+  return false
+}
+
+function logOf(name: string): LogId {
+  assert(madeObject(name) !== undefined, () => `${name} is to be deleted, but is not a partition's`)
+  const [, topicId, partition] = name.split('/')
+  return asLogId(`${topicId}-${partition}`)
+}

@@ -1,0 +1,164 @@
+// Looks through the bucket for orphans, and removes them. By hand any node does it for all partitions, some at a time; by itself each
+// leader does it for its own (`clean.ts`).
+
+import { assert } from '../../base/assert.ts'
+import type { LogId } from '../../base/brand.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import type { Env } from '../../env/env.ts'
+import { Turns } from '../../env/turns.ts'
+import { type ListedObject, ObjectStoreError } from '../../objects/object-store.ts'
+import { deleteObjects } from './clean-deleted.ts'
+import type { TierMetadata } from './clean-metadata.ts'
+import { isManifest, tieredPartitionOf } from '../object-names.ts'
+import { type Bucket, goneTopics, objectsOfTopic, orphansOf } from './orphans.ts'
+
+/** Looked at in one request, which is to be answered soon. */
+const PARTITIONS_AT_ONCE = 20
+const LOOKED_MS_MAX = 2000
+const NAMES_TOLD_MAX = 1000
+/** Comes after the ids of all partitions, and before names of objects: topics that don't exist are left. */
+export const TOPICS_LEFT = '~'
+
+export interface FoundOrphans {
+  /** Some of them, where there are very many. */
+  readonly objects: readonly ListedObject[]
+  readonly count: number
+  readonly bytes: number
+}
+
+const NOTHING: FoundOrphans = { objects: [], count: 0, bytes: 0 }
+
+export interface OrphanPage extends FoundOrphans {
+  /** Where to go on; undefined: this was all. */
+  readonly next: string | undefined
+}
+
+export interface RemoveOptions {
+  readonly remove: boolean
+  /** Only those that were written before. */
+  readonly beforeMs?: number
+  /**
+   * Topics with a manifest stay, though they don't exist: the cluster may have lost its newest metadata, with somebody's consent, and the
+   * bucket has the last copy. What is uploaded after a deletion is hardly ever so complete.
+   */
+  readonly sparesTopics?: boolean
+}
+
+/** Called for each partition before its orphans are looked for. False: it is skipped. */
+export type Inspect = (log: LogId) => Promise<boolean>
+
+export class OrphanCheck {
+  readonly #bucket: Bucket
+  readonly #metadata: TierMetadata
+  readonly #env: Pick<Env, 'clock' | 'timers'>
+
+  constructor(bucket: Bucket, metadata: TierMetadata, env: Pick<Env, 'clock' | 'timers'>) {
+    this.#bucket = bucket
+    this.#metadata = metadata
+    this.#env = env
+  }
+
+  /** Fails with ObjectStoreError. */
+  async some(options: RemoveOptions, after = '', inspect?: Inspect): Promise<OrphanPage> {
+    if (after.startsWith(TOPICS_LEFT)) {
+      return this.#ofGoneTopics(options, after.slice(TOPICS_LEFT.length) || undefined)
+    }
+    const { clock } = this.#env
+    const untilMs = clock.monotonicMs() + LOOKED_MS_MAX
+    const found = new Found()
+    const logs = await this.#logsAfter(after)
+    for (const log of logs) {
+      if ((await inspect?.(log)) !== false) found.add(await this.ofPartition(log, options))
+      if (clock.monotonicMs() >= untilMs) return { ...found.told, next: log }
+    }
+    const last = logs.length === PARTITIONS_AT_ONCE ? logs.at(-1) : undefined
+    return { ...found.told, next: last ?? TOPICS_LEFT }
+  }
+
+  async ofPartition(log: LogId, options: RemoveOptions): Promise<FoundOrphans> {
+    for (;;) {
+      const state = this.#metadata.tiers.get(log)
+      const { topicId } = tieredPartitionOf(log)
+      if (state === undefined || !this.#metadata.hasTopic(topicId)) return NOTHING
+      try {
+        return await this.#ofState(log, state, options)
+      } catch (error) {
+        // The partition's leader may have replaced the manifest, and deleted it.
+        const isGone = error instanceof ObjectStoreError && error.code === 'not-found'
+        const isKnown = isGone && (await this.#metadata.catchUp())
+        if (!isKnown || this.#metadata.tiers.get(log)?.manifest === state.manifest) throw error
+      }
+    }
+  }
+
+  /** Of some topics. Those whose tier states are still there are about to be cleaned anyway. */
+  async #ofGoneTopics(options: RemoveOptions, after?: string): Promise<OrphanPage> {
+    const { store } = this.#bucket
+    const tiered = new Set<string>()
+    for await (const log of new Turns(this.#env.timers).each(this.#metadata.tiers.keys())) {
+      tiered.add(tieredPartitionOf(log).topicId)
+    }
+    const found = new Found()
+    const { topicIds, next } = await goneTopics(store, this.#metadata, after)
+    for (const topicId of topicIds) {
+      assert(!this.#metadata.hasTopic(topicId), () => `topic ${topicId} is taken for deleted`)
+      if (tiered.has(topicId)) continue
+      if (options.sparesTopics === true && (await this.#hasManifest(topicId))) continue
+      for await (const objects of objectsOfTopic(store, topicId)) {
+        found.add(await this.#removed(objects, options))
+      }
+    }
+    return { ...found.told, next: next === undefined ? undefined : `${TOPICS_LEFT}${next}` }
+  }
+
+  async #hasManifest(topicId: string): Promise<boolean> {
+    for await (const objects of objectsOfTopic(this.#bucket.store, topicId)) {
+      if (objects.some(({ name }) => isManifest(name))) return true
+    }
+    return false
+  }
+
+  async #ofState(log: LogId, state: TierState, options: RemoveOptions): Promise<FoundOrphans> {
+    const found = new Found()
+    for await (const objects of orphansOf(this.#bucket, log, state)) {
+      found.add(await this.#removed(objects, options))
+    }
+    return found.told
+  }
+
+  /** Those that are old enough. */
+  async #removed(
+    objects: readonly ListedObject[],
+    { remove, beforeMs = Infinity }: RemoveOptions,
+  ): Promise<FoundOrphans> {
+    const old = objects.filter(({ modifiedMs }) => modifiedMs < beforeMs)
+    if (remove) await deleteObjects(this.#bucket.store, old)
+    const bytes = old.reduce((sum, object) => sum + object.bytes, 0)
+    return { objects: old, count: old.length, bytes }
+  }
+
+  /** The first ones, in the order of their ids. */
+  async #logsAfter(after: string): Promise<readonly LogId[]> {
+    let first: LogId[] = []
+    const cut = (): void => void (first = first.toSorted().slice(0, PARTITIONS_AT_ONCE))
+    for await (const log of new Turns(this.#env.timers).each(this.#metadata.tiers.keys())) {
+      if (log <= after) continue
+      first.push(log)
+      if (first.length === 2 * PARTITIONS_AT_ONCE) cut()
+    }
+    cut()
+    return first
+  }
+}
+
+class Found {
+  told: FoundOrphans = NOTHING
+
+  add({ objects, count, bytes }: FoundOrphans): void {
+    this.told = {
+      objects: [...this.told.objects, ...objects].slice(0, NAMES_TOLD_MAX),
+      count: this.told.count + count,
+      bytes: this.told.bytes + bytes,
+    }
+  }
+}

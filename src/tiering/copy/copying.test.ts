@@ -1,0 +1,272 @@
+// What a node copies, how quickly, in how many requests, and what it tells of that.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLogId, asOffset } from '../../base/brand.ts'
+import { Metrics } from '../../base/metrics/registry.ts'
+import type { Logger } from '../../env/env.ts'
+import { Prng } from '../../env/sim/prng.ts'
+import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
+import { TIER_LIMITS } from '../tier-limits.ts'
+import { type CopiedPartition, Copying } from './copying.ts'
+import { MemoryObjects } from '../testing/memory-objects.ts'
+import { TierRegisterDouble } from '../testing/tier-register-double.ts'
+import { TieredReplicas } from '../testing/tiered-replicas.ts'
+import { TierLists } from '../tier-list.ts'
+import { decodeManifest, encodeManifest } from '../manifest-codec.ts'
+
+interface NodeOptions {
+  readonly partitions?: number
+  readonly segmentBytes?: number
+  readonly copies?: boolean
+  readonly bytesPerSecond?: number
+  /** Lists in memory; absent: all that there are. */
+  readonly listItems?: number
+}
+
+/** Leads partitions with closed segments of `segmentBytes`, one for each append. */
+class CopyingNode {
+  readonly time = new VirtualTime()
+  readonly store = new MemoryObjects()
+  readonly register = new TierRegisterDouble()
+  readonly metrics = new Metrics()
+  readonly lines: string[] = []
+  readonly groups: readonly TieredReplicas[]
+  readonly copying: Copying
+  copies: boolean
+  isBusy = false
+  readonly #segmentBytes: number
+
+  constructor({ partitions = 1, segmentBytes = 1000, copies = true, ...options }: NodeOptions = {}) {
+    this.copies = copies
+    this.#segmentBytes = segmentBytes
+    this.groups = Array.from(
+      { length: partitions },
+      (_, i) => new TieredReplicas(asLogId(`dG9waWMtaWQtb2YtMTZiIQ-${i}`), [segmentBytes]),
+    )
+    const write = (message: string): void => void this.lines.push(message)
+    const log: Logger = { debug: write, info: write, warn: write, error: write, child: () => log }
+    this.copying = new Copying({
+      env: { ...this.time, random: new Prng('copying'), log },
+      clusterId: 'cluster',
+      store: this.store,
+      lists: new TierLists(this.store, { itemsMax: options.listItems ?? 1000 }),
+      register: this.register.node(),
+      partitions: () => this.#partitions(),
+      bytesPerSecond: () => options.bytesPerSecond ?? Number.MAX_SAFE_INTEGER,
+      isBusy: () => this.isBusy,
+      metrics: this.metrics,
+      limits: { ...TIER_LIMITS, batchBytes: 64_000 },
+    })
+    this.copying.start()
+  }
+
+  /** So many closed segments more, of each partition, and one that is open. */
+  fill(segments: number): void {
+    for (const group of this.groups) {
+      const isNew = group.end === 0
+      for (let i = 0; i < segments + (isNew ? 1 : 0); i++) group.append(1, this.#segmentBytes - 61)
+    }
+  }
+
+  copied(group = this.groups[0]!): number {
+    return this.register.inForce(group.leader.id)?.segments ?? 0
+  }
+
+  *#partitions(): Iterable<CopiedPartition> {
+    for (const { leader } of this.groups) yield { topic: 't', log: leader, transactions: leader, copies: this.copies }
+  }
+}
+
+test('large segments cost a few requests each, small ones hardly more than their own two', async () => {
+  for (const [segmentBytes, most] of [
+    [70_000, 4.5],
+    [1000, 2.3],
+  ] as const) {
+    const node = new CopyingNode({ segmentBytes })
+    node.fill(segmentBytes > 1000 ? 4 : 100)
+    await node.time.advance(200_000)
+    const { calls } = node.store
+    assert.equal(node.copied(), segmentBytes > 1000 ? 4 : 100)
+    assert.ok(calls.length / node.copied() < most, `${calls.length} for ${node.copied()}`)
+    await node.copying.close()
+  }
+})
+
+test('uploads stop at the last stable offset, and list every aborted transaction that overlaps a segment', async () => {
+  const node = new CopyingNode()
+  const { leader } = node.groups[0]!
+  const copiedAfter = async (firstUnstableOffset: number | 'loading'): Promise<number> => {
+    leader.firstUnstableOffset = firstUnstableOffset
+    await node.time.advance(10_000)
+    return node.copied()
+  }
+  node.fill(5)
+  assert.equal(await copiedAfter('loading'), 0)
+  assert.equal(await copiedAfter(2), 2)
+  leader.aborted = [{ producerId: 7, firstOffset: asOffset(2), lastOffset: asOffset(3) }]
+  assert.equal(await copiedAfter(Infinity), 5)
+  const { manifest } = node.register.inForce(leader.id)!
+  const { segments } = decodeManifest(node.store.objects.get(manifest)!, manifest)
+  const counts = segments.map(({ aborted }) => aborted?.transactions)
+  assert.deepEqual(counts, [undefined, undefined, 1, 1, undefined])
+  await node.copying.close()
+})
+
+test('it keeps to its budget, whatever the number of partitions', async () => {
+  const node = new CopyingNode({ partitions: 5, segmentBytes: 100_000, bytesPerSecond: 50_000 })
+  node.fill(10)
+  const copied = (): number => node.metrics.sum('chronik_remote_copy_bytes_total')
+  await node.time.advance(40_000)
+  assert.ok(copied() > 1_000_000 && copied() <= 2_100_000, `${copied()} bytes in 40 s`)
+  const each = node.groups.map((group) => node.copied(group))
+  assert.ok(Math.max(...each) <= 10)
+  await node.time.advance(100_000)
+  assert.equal(copied(), 5_000_000)
+  await node.copying.close()
+})
+
+test('while clients wait, it is slower, and gets on', async () => {
+  const node = new CopyingNode({ segmentBytes: 10_000 })
+  node.isBusy = true
+  node.fill(300)
+  await node.time.advance(3000)
+  const [soon] = [node.metrics.sum('chronik_remote_copy_segments_total')]
+  assert.ok(soon > 50 && soon < 150, `${soon} in 3 s`)
+  await node.time.advance(20_000)
+  assert.equal(node.copied(), 300)
+  await node.copying.close()
+})
+
+test('while the store is away, one call tries it now and then, and a line says so; then it goes on at once', async () => {
+  const node = new CopyingNode({ partitions: 20 })
+  node.fill(2)
+  node.store.plan = () => ({ when: 'before', code: 'unavailable' })
+  await node.time.advance(600_000)
+  assert.ok(node.store.calls.length < 50, `${node.store.calls.length} calls`)
+  assert.equal(node.lines.length, 1)
+  const stalled = node.metrics.sum('chronik_remote_copy_stalled_seconds')
+  assert.ok(stalled > 590 && stalled <= 600, `${stalled} s`)
+  assert.equal(node.metrics.sum('chronik_remote_copy_lag_segments', { topic: 't' }), 40)
+  node.store.plan = () => undefined
+  await node.time.advance(31_000)
+  assert.deepEqual(
+    node.groups.map((group) => node.copied(group)),
+    Array(20).fill(2),
+  )
+  assert.equal(node.lines.length, 2)
+  assert.equal(node.metrics.sum('chronik_remote_copy_lag_bytes'), 0)
+  assert.equal(node.metrics.sum('chronik_remote_copy_stalled_seconds'), 0)
+  await node.copying.close()
+})
+
+test('one partition whose manifest is gone does not keep the others from being copied', async () => {
+  const node = new CopyingNode({ partitions: 3 })
+  node.fill(2)
+  await node.time.advance(10_000)
+  const [broken, ...others] = node.groups
+  const { manifest } = node.register.inForce(broken!.leader.id)!
+  for (const group of node.groups) group.elect(group.leader)
+  node.store.plan = (call, name) =>
+    call === 'get' && name === manifest ? { when: 'before', code: 'corrupt' } : undefined
+  const lists = new TierLists(node.store)
+  await assert.rejects(lists.open(manifest), { code: 'corrupt' })
+  node.fill(3)
+  await node.time.advance(100_000)
+  assert.deepEqual(
+    others.map((group) => node.copied(group)),
+    [5, 5],
+  )
+  await node.copying.close()
+})
+
+test('with remote.log.copy.disable nothing more is copied, and what is past the log start goes', async () => {
+  const node = new CopyingNode()
+  node.fill(5)
+  await node.time.advance(10_000)
+  node.copies = false
+  node.fill(5)
+  const [group] = node.groups
+  group!.moveLogStart(group!.leader.segments()[2]!.baseOffset)
+  await node.time.advance(200_000)
+  assert.equal(node.copied(), 3)
+  const records = [...node.store.objects.keys()].filter((name) => name.endsWith('.log'))
+  assert.equal(records.length, 3)
+  node.copies = true
+  await node.time.advance(10_000)
+  assert.equal(node.copied(), 8)
+  await node.copying.close()
+})
+
+test('it closes soon, also while the store does not answer, and leaves no timer', async () => {
+  const node = new CopyingNode()
+  node.fill(5)
+  node.store.plan = () => new Promise(() => {})
+  await node.time.advance(10_000)
+  const closed = node.copying.close()
+  await node.time.advance(2000)
+  await closed
+  assert.equal(node.time.timerCount, 0)
+})
+
+test('nothing goes from the bucket before a majority has the log start', async () => {
+  const node = new CopyingNode()
+  node.fill(6)
+  await node.time.advance(20_000)
+  assert.equal(node.copied(), 6)
+  const [group] = node.groups
+  const held = Promise.withResolvers<void>()
+  group!.leader.beforeStartHeld = () => held.promise
+  group!.moveLogStart(asOffset(4))
+  await node.time.advance(200_000)
+  assert.equal(node.copied(), 6)
+  held.resolve()
+  await node.time.advance(20_000)
+  assert.equal(node.copied(), 2)
+  await node.copying.close()
+})
+
+test('where somebody emptied the bucket, copying begins anew once the log start has passed what was there', async () => {
+  const node = new CopyingNode({ listItems: 0 })
+  node.fill(5)
+  await node.time.advance(10_000)
+  const [group] = node.groups
+  const { leader } = group!
+  const end = node.register.inForce(leader.id)!.end.offset
+  node.store.objects.clear()
+  node.fill(3)
+  await node.time.advance(200_000)
+  assert.equal(node.copied(), 5, 'somebody may bring it back')
+  group!.moveLogStart(end)
+  node.copies = false
+  await node.time.advance(100_000)
+  assert.equal(node.copied(), 0)
+  node.copies = true
+  await node.time.advance(100_000)
+  assert.equal(node.copied(), 3)
+  assert.deepEqual([node.register.inForce(leader.id)?.start, node.register.inForce(leader.id)?.end.offset], [end, 8])
+  await node.copying.close()
+})
+
+test('where the metadata went back to a manifest that is gone, the last one in the bucket takes its place', async () => {
+  const node = new CopyingNode({ listItems: 0 })
+  node.fill(6)
+  await node.time.advance(20_000)
+  const { objects } = node.store
+  const { manifest } = node.register.inForce(node.groups[0]!.leader.id)!
+  const later = manifest.replace(/.{16}(?=.json)/, '0123456789abcdef')
+  const last = decodeManifest(objects.get(manifest)!, manifest)
+  // Retention had gone on, too.
+  const [start, segments] = [asOffset(2), last.segments.slice(2)]
+  objects.set(later, encodeManifest({ ...last, start, segments }))
+  objects.set(later.replace('0123', '4567'), new Uint8Array(10))
+  objects.delete(manifest)
+  node.fill(2)
+  await node.time.advance(150_000)
+  assert.equal(node.copied(), 6, 'it may be about to be deleted')
+  await node.time.advance(150_000)
+  assert.equal(node.copied(), 6)
+  assert.equal(node.register.inForce(node.groups[0]!.leader.id)!.end.offset, 8)
+  assert.equal(node.groups[0]!.leader.logStart, 2)
+  await node.copying.close()
+})

@@ -1,0 +1,336 @@
+// A node copies the closed segments of the partitions that it leads to the bucket, and keeps what is there up to date: a few partitions at
+// a time, each in its turn, at the pace that the node allows.
+
+import type { LogId } from '../../base/brand.ts'
+import type { Metrics } from '../../base/metrics/registry.ts'
+import type { Env, Timer } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { Turns } from '../../env/turns.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
+import { StoreError } from '../../storage/store.ts'
+import { type CopyLag, CopyMetrics } from './copy-metrics.ts'
+import { CopyPace } from './copy-pace.ts'
+import { type CopiedLog, CopyingOver, TierWriter, type TierWriterOptions } from './copy-tier.ts'
+import { Disposal } from '../clean/disposal.ts'
+import { LogChanged } from './segment-body.ts'
+import { SegmentRepair } from './segment-repair.ts'
+import type { LogTransactions } from './segment-upload.ts'
+import { pauseMs, StoreOutage } from '../store-outage.ts'
+import type { TierLimits } from '../tier-limits.ts'
+import { TIER_PACE, type TierPace } from '../tier-pace.ts'
+import type { TierLists } from '../tier-list.ts'
+import { Overtaken, Unsettled } from '../tier-manifests.ts'
+import type { TierRegister } from '../tier-register.ts'
+
+const AT_ONCE = 4
+/** The metadata may be without a leader for a moment; longer is worth a line. */
+const FAILURES_UNTOLD = 3
+const LINE_MS = 3_600_000
+/** What waits for the store then is left alone: it can do no harm. */
+const CLOSE_MS = 2000
+
+/** A replica on this node, of a topic with remote.storage.enable. */
+export interface CopiedPartition {
+  readonly topic: string
+  readonly log: CopiedLog
+  readonly transactions: LogTransactions
+  /** Unless remote.log.copy.disable: then what is in the bucket is only kept up to date. */
+  readonly copies: boolean
+}
+
+export interface CopyingOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random' | 'log'>
+  readonly clusterId: string
+  /** Names in it begin at the folder of the cluster. */
+  readonly store: ObjectStore
+  readonly lists: TierLists
+  readonly register: TierRegister
+  readonly partitions: () => Iterable<CopiedPartition>
+  readonly bytesPerSecond: () => number
+  /** Whether clients wait at this moment for records to be written. */
+  readonly isBusy: () => boolean
+  readonly metrics: Metrics
+  readonly limits?: TierLimits
+  readonly pace?: TierPace
+}
+
+/** A partition that this node leads. */
+interface Led {
+  readonly writer: TierWriter
+  copies: boolean
+  state: 'resting' | 'queued' | 'running'
+  failures: number
+  notBeforeMs: number
+}
+
+export class Copying {
+  readonly #options: CopyingOptions
+  readonly #turns: Turns
+  readonly #pace: TierPace
+  readonly #budget: CopyPace
+  readonly #disposal: Disposal
+  readonly #repair: SegmentRepair
+  readonly #outage: StoreOutage
+  readonly #metrics: CopyMetrics
+  readonly #quietLog: QuietLog
+  readonly #led = new Map<LogId, Led>()
+  /** Who waited longest is first. */
+  readonly #queue = new Set<Led>()
+  readonly #running = new Set<Promise<void>>()
+  #lookTimer: Timer | undefined
+  #storeTimer: Timer | undefined
+  /** When something was copied last, or began to wait. */
+  #workedMs: number
+  #isClosed = false
+
+  constructor(options: CopyingOptions) {
+    this.#options = options
+    const { env, store, lists, register, bytesPerSecond, isBusy, metrics } = options
+    this.#turns = new Turns(env.timers)
+    this.#pace = options.pace ?? TIER_PACE
+    this.#budget = new CopyPace({ env, bytesPerSecond, isBusy })
+    this.#outage = new StoreOutage(env, this.#pace)
+    this.#quietLog = new QuietLog({ clock: env.clock, log: env.log, intervalMs: LINE_MS })
+    this.#workedMs = env.clock.monotonicMs()
+    this.#metrics = new CopyMetrics(metrics, {
+      lags: () => this.#lags(),
+      stalledMs: () => (this.#isBehind() ? env.clock.monotonicMs() - this.#workedMs : 0),
+    })
+    this.#repair = new SegmentRepair({
+      env,
+      store,
+      lists,
+      register,
+      replicaOf: (id) => [...options.partitions()].find(({ log, copies }) => copies && log.id === id),
+      pace: (bytes) => this.#budget.take(bytes),
+      onRepaired: () => this.#metrics.repairedObjects.add(),
+    })
+    this.#disposal = new Disposal({
+      env,
+      store,
+      lists,
+      register,
+      pace: this.#pace,
+      onDeleted: (objects) => this.#metrics.deletedObjects.add(objects),
+      onFailed: (error) => {
+        env.log.error('a deletion from the bucket failed; retrying', { error: textOf(error) })
+      },
+    })
+  }
+
+  start(): void {
+    this.#lookLater(0)
+  }
+
+  /** Objects of the partition may be missing: this node uploads those again that it has on disk, whether it leads or not. */
+  repair(log: LogId): void {
+    this.#repair.request(log)
+  }
+
+  /** Resolves when nothing is under way, or soon: what a store takes long for ends by itself, without effect. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#lookTimer?.cancel()
+    this.#storeTimer?.cancel()
+    this.#queue.clear()
+    for (const { writer } of this.#led.values()) writer.stop()
+    this.#repair.close()
+    this.#budget.close()
+    const { promise: late, resolve } = Promise.withResolvers<void>()
+    const timer = this.#options.env.timers.after(CLOSE_MS, resolve)
+    await Promise.race([Promise.all(this.#running), late])
+    timer.cancel()
+    this.#disposal.close()
+  }
+
+  // Who has something to do.
+
+  #lookLater(ms: number): void {
+    if (this.#isClosed) return
+    this.#lookTimer = this.#options.env.timers.after(ms, () => {
+      this.#look()
+        .catch((error: unknown) => {
+          const fields = { error: textOf(error) }
+          this.#options.env.log.error('the search for segments to upload failed; retrying', fields)
+        })
+        .finally(() => this.#lookLater(this.#pace.lookMs))
+    })
+  }
+
+  async #look(): Promise<void> {
+    const here = new Set<LogId>()
+    for await (const partition of this.#turns.each(this.#options.partitions())) {
+      if (this.#isClosed) return
+      const { role, id } = partition.log
+      if (role.kind !== 'leader' || !role.established) continue
+      here.add(id)
+      this.#lookAt(partition)
+    }
+    for (const [id, led] of this.#led) if (!here.has(id) || !led.writer.leads) this.#leave(id, led)
+    this.#begin()
+  }
+
+  #lookAt(partition: CopiedPartition): void {
+    const { log, copies } = partition
+    let led = this.#led.get(log.id)
+    if (led !== undefined && !led.writer.leads) {
+      this.#leave(log.id, led)
+      led = undefined
+    }
+    if (led === undefined) {
+      led = {
+        writer: new TierWriter(this.#writerOptions(partition)),
+        copies,
+        state: 'resting',
+        failures: 0,
+        notBeforeMs: 0,
+      }
+      this.#led.set(log.id, led)
+    }
+    led.copies = copies
+    this.#queueIfDue(led)
+  }
+
+  #writerOptions({ log, topic, transactions }: CopiedPartition): TierWriterOptions {
+    const { env, clusterId, store, lists, register, limits } = this.#options
+    return {
+      env,
+      clusterId,
+      store,
+      lists,
+      register,
+      log,
+      topic,
+      transactions,
+      epoch: log.role.epoch,
+      disposal: this.#disposal,
+      times: this.#pace,
+      pace: (bytes) => this.#budget.take(bytes),
+      onCopied: ({ bytes }) => {
+        this.#workedMs = env.clock.monotonicMs()
+        this.#metrics.copiedSegments.add()
+        this.#metrics.copiedBytes.add(bytes)
+      },
+      ...(limits === undefined ? {} : { limits }),
+    }
+  }
+
+  /** While it runs, it ends by itself, and is let go of then. */
+  #leave(id: LogId, led: Led): void {
+    led.writer.stop()
+    if (this.#led.get(id) === led) this.#led.delete(id)
+    this.#queue.delete(led)
+    if (led.state !== 'running') led.writer.end()
+  }
+
+  #queueIfDue(led: Led): void {
+    if (led.state !== 'resting' || this.#isClosed) return
+    if (led.notBeforeMs > this.#options.env.clock.monotonicMs()) return
+    if (!led.writer.isDue(led.copies)) return
+    if (!this.#isBehind()) this.#workedMs = this.#options.env.clock.monotonicMs()
+    led.state = 'queued'
+    this.#queue.add(led)
+  }
+
+  // Their turns.
+
+  #begin(): void {
+    for (const led of this.#queue) {
+      if (this.#isClosed || this.#running.size >= this.#atOnce()) return
+      const { waitMs } = this.#outage
+      if (waitMs > 0) {
+        this.#beginLater(waitMs)
+        return
+      }
+      this.#queue.delete(led)
+      led.state = 'running'
+      const running: Promise<void> = this.#run(led).finally(() => {
+        this.#running.delete(running)
+        this.#begin()
+      })
+      this.#running.add(running)
+    }
+  }
+
+  #atOnce(): number {
+    return this.#outage.lasts ? 1 : AT_ONCE
+  }
+
+  #beginLater(ms: number): void {
+    this.#storeTimer?.cancel()
+    this.#storeTimer = this.#options.env.timers.after(ms, () => this.#begin())
+  }
+
+  async #run(led: Led): Promise<void> {
+    const { writer } = led
+    try {
+      const didSomething = await writer.run(led.copies)
+      this.#onStoreWorked()
+      led.failures = 0
+      this.#workedMs = this.#options.env.clock.monotonicMs()
+      if (!didSomething) led.notBeforeMs = this.#workedMs + this.#pace.lookMs
+    } catch (error) {
+      this.#onFailed(led, error)
+    }
+    led.state = 'resting'
+    if (writer.leads) this.#queueIfDue(led)
+    else writer.end()
+  }
+
+  #onStoreWorked(): void {
+    if (!this.#outage.lasts) return
+    this.#outage.worked()
+    this.#quietLog.forget('store')
+    this.#options.env.log.info('uploads to tiered storage have resumed', {})
+  }
+
+  #onFailed(led: Led, error: unknown): void {
+    if (error instanceof CopyingOver || !led.writer.leads) return
+    this.#metrics.failures.add()
+    led.failures++
+    const { env } = this.#options
+    const fields = { partition: led.writer.name, error: textOf(error) }
+    const isAway = error instanceof ObjectStoreError && error.code === 'unavailable'
+    if (isAway || (error instanceof ObjectStoreError && error.code === 'refused')) {
+      this.#outage.failed()
+      const message = 'uploads to tiered storage are failing; retrying'
+      this.#quietLog.write('warn', 'store', message, fields)
+      // It did nothing wrong: it is next when the store is back.
+      if (isAway) return
+    }
+    led.notBeforeMs = env.clock.monotonicMs() + pauseMs(led.failures, this.#pace, env.random)
+    if (!isExpected(error)) {
+      env.log.error('an upload to tiered storage failed unexpectedly; retrying', fields)
+    } else if (led.failures > FAILURES_UNTOLD || isCorrupt(error)) {
+      this.#quietLog.warn('uploads of a partition are failing; retrying', fields)
+    }
+  }
+
+  // What is told of it.
+
+  #isBehind(): boolean {
+    if (this.#queue.size > 0 || this.#running.size > 0) return true
+    for (const { failures } of this.#led.values()) if (failures > 0) return true
+    return false
+  }
+
+  *#lags(): Iterable<CopyLag | undefined> {
+    for (const { writer, copies } of this.#led.values()) {
+      yield copies ? writer.lag() : undefined
+    }
+  }
+}
+
+const isExpected = (error: unknown): boolean =>
+  error instanceof ObjectStoreError ||
+  error instanceof StoreError ||
+  error instanceof LogChanged ||
+  error instanceof Unsettled ||
+  error instanceof Overtaken
+
+const isCorrupt = (error: unknown): boolean => error instanceof ObjectStoreError && error.code === 'corrupt'
+
+function textOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error)
+  return isExpected(error) ? error.message : (error.stack ?? error.message)
+}

@@ -1,0 +1,141 @@
+// A part of a log on its way into the bucket: exactly the bytes of its record batches, which are read piece by piece while they are sent.
+// On the first way through, the indexes are made and what the manifest says of the segment is found out.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import type { ByteRange, ObjectBody } from '../../objects/object-store.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import { baseOffsetAt, batchesIn, type BatchSummary, summarizeBatch } from '../../records/batch-header.ts'
+import { SegmentIndex } from '../../storage/indexes/segment-index.ts'
+import { INDEX_INTERVAL_BYTES } from '../segment-extras.ts'
+
+const READ_BYTES = 2 * 1024 * 1024
+
+/** The log does not have what was to be sent: its segments are others by now. */
+export class LogChanged extends Error {
+  override readonly name = 'LogChanged'
+}
+
+/** Whole batches of the log, where they lie in the object. */
+interface SentPiece {
+  readonly position: number
+  readonly bytes: number
+  readonly chunks: readonly Uint8Array[]
+  readonly next: Offset
+}
+
+export interface BodyRange {
+  /** Of the first batch. */
+  readonly from: Offset
+  /** The log start may lie inside the first batch: this is where the log can be read from. */
+  readonly readFrom: Offset
+  /** Exclusive, the end of a batch. */
+  readonly to: Offset
+  /** Of all batches in it. */
+  readonly bytes: number
+}
+
+export class SegmentBody implements ObjectBody {
+  readonly bytes: number
+  readonly index: SegmentIndex
+  firstTimestampMs = -1
+  maxTimestampMs = -1
+  readonly #log: Pick<ReplicatedLog, 'id' | 'read'>
+  readonly #range: BodyRange
+  readonly #pace: (bytes: number) => Promise<void>
+  /** Where reads began, ascending: who must send a part once more goes on from there. */
+  readonly #reads: { readonly position: number; readonly from: Offset }[]
+  #piece: SentPiece
+
+  /** `pace` is awaited with what was read, and throws where this has to end. */
+  constructor(log: Pick<ReplicatedLog, 'id' | 'read'>, range: BodyRange, pace: (bytes: number) => Promise<void>) {
+    this.#log = log
+    this.#range = range
+    this.#pace = pace
+    this.bytes = range.bytes
+    this.index = new SegmentIndex(range.from, INDEX_INTERVAL_BYTES)
+    this.#reads = [{ position: 0, from: range.readFrom }]
+    this.#piece = { position: 0, bytes: 0, chunks: [], next: range.readFrom }
+  }
+
+  async read({ from, to }: ByteRange): Promise<readonly Uint8Array[]> {
+    const parts: Uint8Array[] = []
+    let at = from
+    while (at < to) {
+      const { position, bytes, chunks } = this.#piece
+      if (at < position || at >= position + bytes) {
+        await this.#readPiece(at)
+        continue
+      }
+      let chunkAt = position
+      for (const chunk of chunks) {
+        const part = chunk.subarray(Math.max(0, at - chunkAt), Math.max(0, to - chunkAt))
+        if (part.length > 0) parts.push(part)
+        at += part.length
+        chunkAt += chunk.length
+      }
+    }
+    return parts
+  }
+
+  /** Reads on, or from the last place before `at` where a read began. */
+  async #readPiece(at: number): Promise<void> {
+    const goesOn = { position: this.#piece.position + this.#piece.bytes, from: this.#piece.next }
+    const known = this.#reads.findLast(({ position }) => position <= at)!
+    const begin = goesOn.position <= at && goesOn.position >= known.position ? goesOn : known
+    const { to } = this.#range
+    const read = await this.#log.read({ from: begin.from, below: to, maxBytes: READ_BYTES })
+    // What is read again, for a checksum before it is sent or to be sent once more, has had its share of the pace.
+    await this.#pace(begin.position >= this.index.coveredTo ? read.bytes : 0)
+    const end = begin.position + read.bytes
+    if (read.bytes === 0 || end > this.bytes || (read.next === to) !== (end === this.bytes)) {
+      const found = `${end} bytes up to ${read.next}`
+      throw new LogChanged(`${this.#log.id}: ${found}, not ${this.bytes} up to ${to}`)
+    }
+    this.#piece = { ...begin, bytes: read.bytes, chunks: read.chunks, next: read.next }
+    if (begin.position > this.#reads.at(-1)!.position) this.#reads.push(begin)
+    this.#take(read.chunks, begin)
+  }
+
+  #take(chunks: readonly Uint8Array[], begin: { readonly position: number; readonly from: Offset }): void {
+    let position = begin.position
+    let expected = position === 0 ? this.#range.from : begin.from
+    for (const chunk of chunks) {
+      for (const at of batchesIn(chunk)) {
+        const batch = summarizeBatch(chunk, at)
+        if (batch.baseOffset !== expected) {
+          throw new LogChanged(`${this.#log.id}: a batch at ${batch.baseOffset}, not ${expected}`)
+        }
+        if (position === this.index.coveredTo) this.#see(batch, position)
+        position += batch.bytes
+        expected = asOffset(batch.lastOffset + 1)
+      }
+    }
+  }
+
+  #see(batch: BatchSummary, position: number): void {
+    if (position === 0) this.firstTimestampMs = batch.maxTimestampMs
+    this.maxTimestampMs = Math.max(this.maxTimestampMs, batch.maxTimestampMs)
+    this.index.add(batch, position)
+  }
+}
+
+/** What lies between two offsets, of which the first may be inside a batch: the whole of it is taken. */
+export async function measured(
+  log: Pick<ReplicatedLog, 'read'>,
+  range: Pick<BodyRange, 'readFrom' | 'to'>,
+  pace: (bytes: number) => Promise<void>,
+): Promise<BodyRange> {
+  let first: Offset | undefined
+  let bytes = 0
+  for (let at = range.readFrom; at < range.to;) {
+    const read = await log.read({ from: at, below: range.to, maxBytes: READ_BYTES })
+    await pace(read.bytes)
+    const [chunk] = read.chunks
+    if (chunk === undefined) throw new LogChanged(`nothing to read at ${at}`)
+    first ??= baseOffsetAt(chunk, 0)
+    bytes += read.bytes
+    at = read.next
+    read.release?.()
+  }
+  return { from: first ?? range.readFrom, ...range, bytes }
+}

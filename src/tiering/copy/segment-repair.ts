@@ -1,0 +1,180 @@
+// Uploads a segment's objects again, from any replica that still has its records on disk, when the bucket has lost or truncated them.
+//
+// The objects keep their names, so no manifest changes and no leader is needed. Every replica has the same bytes at committed offsets, so
+// replicas that repair at the same time write the same records. An upload that races with the segment's expiry leaves an orphan.
+
+import type { LogId, Offset } from '../../base/brand.ts'
+import type { Env } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import { type ObjectStore, ObjectStoreError, PIECE_BYTES } from '../../objects/object-store.ts'
+import { StoreError } from '../../storage/store.ts'
+import { encodeAbortedIndex } from '../aborted-index.ts'
+import type { CopiedLog } from './copy-tier.ts'
+import type { TieredSegment } from '../manifest.ts'
+import { tieredPartitionOf } from '../object-names.ts'
+import { LogChanged, SegmentBody } from './segment-body.ts'
+import { encodeExtras } from '../segment-extras.ts'
+import { inMemoryBody, type LogTransactions } from './segment-upload.ts'
+import type { TierLists } from '../tier-list.ts'
+import type { TierRegister } from '../tier-register.ts'
+import { expectedObjects, objectProblem, verifyAbortedList } from '../verify-object.ts'
+
+const LOG_INTERVAL_MS = 3_600_000
+
+export interface LocalReplica {
+  readonly topic: string
+  readonly log: CopiedLog
+  readonly transactions: LogTransactions
+}
+
+export interface SegmentRepairOptions {
+  readonly env: Pick<Env, 'clock' | 'log'>
+  /** Writes pass the fence, and are verified. */
+  readonly store: Pick<ObjectStore, 'get' | 'put'>
+  readonly lists: Pick<TierLists, 'open'>
+  readonly register: Pick<TierRegister, 'stateOf'>
+  /** Undefined: this node has none, or must not upload it. */
+  readonly replicaOf: (log: LogId) => LocalReplica | undefined
+  /** Awaited with what was read. */
+  readonly pace: (bytes: number) => Promise<void>
+  readonly onRepaired: () => void
+}
+
+class RepairEnded extends Error {}
+
+export class SegmentRepair {
+  readonly #options: SegmentRepairOptions
+  readonly #quietLog: QuietLog
+  /** The first one is being repaired. */
+  readonly #queue = new Set<LogId>()
+  #isClosed = false
+
+  constructor(options: SegmentRepairOptions) {
+    this.#options = options
+    const { clock, log } = options.env
+    this.#quietLog = new QuietLog({ clock, log, intervalMs: LOG_INTERVAL_MS })
+  }
+
+  /** Checks all segments of the partition that are on this node's disk, in the background. What fails waits for the next request. */
+  request(log: LogId): void {
+    const isIdle = this.#queue.size === 0
+    this.#queue.add(log)
+    if (isIdle) void this.#work()
+  }
+
+  close(): void {
+    this.#isClosed = true
+  }
+
+  async #work(): Promise<void> {
+    for (const log of this.#queue) {
+      const replica = this.#isClosed ? undefined : this.#options.replicaOf(log)
+      if (replica !== undefined) {
+        await this.#repairAll(replica).catch((error: unknown) => this.#failed(replica, error))
+      }
+      this.#queue.delete(log)
+    }
+  }
+
+  async #repairAll(replica: LocalReplica): Promise<void> {
+    const { store, lists, register } = this.#options
+    const { log } = replica
+    const state = register.stateOf(log.id)
+    if (state === undefined || !log.epochs.holds(state.end, log.logEnd.offset)) return
+    // Without the manifest, this may not be the cluster's bucket at all.
+    if ((await objectProblem(store, { name: state.manifest })) !== undefined) return
+    for await (const segment of (await lists.open(state.manifest)).from(firstOnDisk(log))) {
+      // Another leader's manifest may list other objects for these offsets.
+      if (this.#isClosed || register.stateOf(log.id)?.epoch !== state.epoch) return
+      if (segment.from < firstOnDisk(log) || segment.to > log.highWatermark) continue
+      await this.#repair(replica, segment).catch((error: unknown) => {
+        if (!(error instanceof LogChanged || error instanceof StoreError)) throw error
+        this.#failed(replica, error)
+      })
+    }
+  }
+
+  async #repair(replica: LocalReplica, segment: TieredSegment): Promise<void> {
+    const { store, pace } = this.#options
+    const [ofRecords, ofExtras] = await Promise.all(
+      expectedObjects(segment).map((object) => objectProblem(store, object)),
+    )
+    const extrasProblem = ofExtras ?? (await abortedListProblem(store, segment))
+    const { from, to, bytes } = segment
+    // It fails before its last byte unless the local batches have exactly the offsets and the size that the manifest records.
+    const body = new SegmentBody(replica.log, { from, readFrom: from, to, bytes }, async (read) => {
+      await pace(read)
+      if (this.#isClosed) throw new RepairEnded()
+    })
+    if (ofRecords !== undefined) {
+      await store.put(segment.records, body)
+      this.#repaired(replica, segment.records, ofRecords)
+    }
+    if (extrasProblem === undefined) return
+    // Reading the records builds their indexes.
+    for (let at = body.index.coveredTo; at < bytes; at += PIECE_BYTES) {
+      await body.read({ from: at, to: Math.min(at + PIECE_BYTES, bytes) })
+    }
+    await store.put(segment.extras, inMemoryBody(await extrasOf(replica, segment, body)))
+    this.#repaired(replica, segment.extras, extrasProblem)
+  }
+
+  #repaired(replica: LocalReplica, object: string, problem: string): void {
+    this.#options.onRepaired()
+    const fields = { partition: nameOf(replica), object, problem }
+    this.#options.env.log.warn('uploaded a missing or damaged object again from this disk', fields)
+  }
+
+  #failed(replica: LocalReplica, error: unknown): void {
+    if (this.#isClosed) return
+    const partition = nameOf(replica)
+    const message = 'a missing or damaged object could not be uploaded again'
+    if (error instanceof ObjectStoreError || error instanceof StoreError || error instanceof LogChanged) {
+      this.#quietLog.warn(message, { partition, error: error.message })
+    } else {
+      const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+      this.#options.env.log.error(message, { partition, error: text })
+    }
+  }
+}
+
+const nameOf = ({ topic, log }: LocalReplica): string => `${topic}-${tieredPartitionOf(log.id).partition}`
+
+const firstOnDisk = ({ localStart, logStart }: CopiedLog): Offset =>
+  (localStart > logStart ? localStart : logStart) as Offset
+
+async function abortedListProblem(
+  store: Pick<ObjectStore, 'get'>,
+  segment: TieredSegment,
+): Promise<string | undefined> {
+  try {
+    await verifyAbortedList(store, segment)
+    return undefined
+  } catch (error) {
+    if (error instanceof ObjectStoreError && error.code === 'corrupt') return 'is corrupt'
+    throw error
+  }
+}
+
+/** Without the producer snapshot, which is optional and which this replica may no longer have. Fails with LogChanged, StoreError. */
+async function extrasOf(
+  { log, transactions }: LocalReplica,
+  { from, to, aborted: expected }: TieredSegment,
+  { index }: SegmentBody,
+): Promise<Uint8Array> {
+  const aborted = (await transactions.abortedIn(from, to)).filter((one) => one.firstOffset < to)
+  const isFinal = (transactions.lastStableOffset ?? -1) >= to
+  if (!isFinal || aborted.length !== (expected?.transactions ?? 0)) {
+    throw new LogChanged(`${log.id}: the aborted transactions below ${to} are not those of the manifest`)
+  }
+  index.seal()
+  const extras = {
+    offsetIndex: index.pendingOffsets(),
+    timeIndex: index.pendingTimes(),
+    producers: undefined,
+    abortedIndex: encodeAbortedIndex(aborted),
+  }
+  const content = encodeExtras(extras, expected?.extrasBytes)
+  if (expected === undefined || content.length === expected.extrasBytes) return content
+  throw new LogChanged(`${log.id}: the indexes below ${to} are larger than the manifest says`)
+}

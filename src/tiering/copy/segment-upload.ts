@@ -1,0 +1,120 @@
+// Copies one part of a log into the bucket: its records, and beside them what belongs to it.
+
+import { asOffset, type Offset } from '../../base/brand.ts'
+import type { ObjectBody, ObjectStore } from '../../objects/object-store.ts'
+import type { AbortedRange } from '../../replicated-log/remote-log.ts'
+import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
+import type { SegmentInfo } from '../../storage/store.ts'
+import { encodeAbortedIndex } from '../aborted-index.ts'
+import type { TieredSegment } from '../manifest.ts'
+import type { NewObjectNames } from '../object-names.ts'
+import { type BodyRange, LogChanged, measured, SegmentBody } from './segment-body.ts'
+import { encodeExtras } from '../segment-extras.ts'
+
+/** Of the log's own segment, all, or what comes after the end of the last one in the bucket: that was copied by another replica. */
+export interface CopiedPart {
+  readonly from: Offset
+  readonly of: SegmentInfo
+  /** Nothing comes before it in the bucket: it may begin with a batch that readers see the end of. */
+  readonly isFirst: boolean
+}
+
+/** What an upload has to know of a partition's transactions. */
+export interface LogTransactions {
+  /** Undefined while the partition's producer state is loading. */
+  readonly lastStableOffset: Offset | undefined
+  /** The aborted transactions that overlap local offsets below the last stable offset; `to` is exclusive. Fails with StoreError. */
+  abortedIn(from: Offset, to: Offset): readonly AbortedRange[] | Promise<readonly AbortedRange[]>
+}
+
+/** Readers fetch a segment's extras whole, so a segment with more abort markers is uploaded in several parts. */
+const ABORT_MARKERS_MAX = 100_000
+
+export interface SegmentUploadOptions {
+  readonly log: Pick<ReplicatedLog, 'id' | 'read' | 'snapshots'>
+  readonly transactions: LogTransactions
+  /** For tests. */
+  readonly abortMarkersMax?: number
+  readonly store: Pick<ObjectStore, 'put'>
+  readonly names: Pick<NewObjectNames, 'segment'>
+  /** Awaited with what was read; throws where copying has to end. */
+  readonly pace: (bytes: number) => Promise<void>
+  /** What was written, maybe, before it failed. */
+  readonly onFailed: (names: readonly string[]) => void
+}
+
+export class SegmentUpload {
+  readonly #options: SegmentUploadOptions
+  /** Reading once gave other sizes than the log says. */
+  #measuresAll = false
+
+  constructor(options: SegmentUploadOptions) {
+    this.#options = options
+  }
+
+  /** Fails with StoreError, ObjectStoreError, LogChanged, and as `pace` does. */
+  async run(part: CopiedPart): Promise<TieredSegment> {
+    try {
+      const { to, aborted } = await this.#abortedIn(part)
+      const range = await this.#rangeOf(part, to)
+      if (range.from !== part.from && !part.isFirst) {
+        throw new LogChanged(`a batch begins at ${range.from}, below ${part.from}`)
+      }
+      return await this.#copy(range, aborted, part.isFirst)
+    } catch (error) {
+      if (error instanceof LogChanged) this.#measuresAll = true
+      throw error
+    }
+  }
+
+  /** Where the upload ends, and the aborted transactions that overlap it. */
+  async #abortedIn({ from, of }: CopiedPart) {
+    const { log, transactions, abortMarkersMax = ABORT_MARKERS_MAX } = this.#options
+    const all = await transactions.abortedIn(from, of.endOffset)
+    // The list is final only if every transaction that began before the segment's end has a committed marker.
+    if ((transactions.lastStableOffset ?? -1) < of.endOffset) {
+      throw new LogChanged(`${log.id}: the last stable offset is below ${of.endOffset}`)
+    }
+    const lastMarker = all.map((one) => one.lastOffset).toSorted((a, b) => a - b)[abortMarkersMax - 1]
+    const to = asOffset(Math.min(of.endOffset, (lastMarker ?? Infinity) + 1))
+    return { to, aborted: all.filter(({ firstOffset }) => firstOffset < to) }
+  }
+
+  async #rangeOf({ from, of }: CopiedPart, to: Offset): Promise<BodyRange> {
+    const range = { readFrom: from, to }
+    const isWhole = from === of.baseOffset && to === of.endOffset
+    if (isWhole && !this.#measuresAll) return { ...range, from, bytes: of.bytes }
+    return measured(this.#options.log, range, this.#options.pace)
+  }
+
+  async #copy(range: BodyRange, aborted: readonly AbortedRange[], isFirst: boolean): Promise<TieredSegment> {
+    const { log, store, names, pace, onFailed } = this.#options
+    const { records, extras } = names.segment(range.from)
+    const body = new SegmentBody(log, range, pace)
+    try {
+      await store.put(records, body)
+      const { index, firstTimestampMs, maxTimestampMs } = body
+      index.seal()
+      const known = await log.snapshots.latest(range.to)
+      const isNew = known !== undefined && (isFirst || known.at.offset > range.from)
+      const content = encodeExtras({
+        offsetIndex: index.pendingOffsets(),
+        timeIndex: index.pendingTimes(),
+        producers: isNew ? known : undefined,
+        abortedIndex: encodeAbortedIndex(aborted),
+      })
+      await store.put(extras, inMemoryBody(content))
+      const { from, to, bytes } = range
+      const segment = { from, to, bytes, maxTimestampMs, firstTimestampMs, records, extras }
+      if (aborted.length === 0) return segment
+      return { ...segment, aborted: { transactions: aborted.length, extrasBytes: content.length } }
+    } catch (error) {
+      onFailed([records, extras])
+      throw error
+    }
+  }
+}
+
+export function inMemoryBody(content: Uint8Array): ObjectBody {
+  return { bytes: content.length, read: ({ from, to }) => Promise.resolve([content.subarray(from, to)]) }
+}

@@ -1,0 +1,139 @@
+// The offset, time and transaction indexes of tiered segments, fetched with their extras and cached for all partitions of a node.
+
+import type { Offset } from '../../base/brand.ts'
+import { int32At, int64At } from '../../records/batch-header.ts'
+import type { AbortedRange } from '../../replicated-log/remote-log.ts'
+import { OFFSET_ENTRY_BYTES, type ScanStart, TIME_ENTRY_BYTES } from '../../storage/indexes/segment-index.ts'
+import { abortedBetween } from '../aborted-index.ts'
+import type { TieredSegment } from '../manifest.ts'
+import type { ObjectCache } from './object-cache.ts'
+import { decodeExtrasOf, type SegmentExtras } from '../segment-extras.ts'
+
+/** Of all indexes together. */
+const INDEX_BYTES_MAX = 16 * 1024 * 1024
+
+interface KeptIndex {
+  readonly index: Promise<TieredIndex>
+  /** 0 until it is here. */
+  bytes: number
+}
+
+/**
+ * As it was written: unlike one on a disk that lost its power it is whole, or its checksum is wrong. So all of it counts, also where times
+ * don't grow.
+ */
+export class TieredIndex {
+  readonly #base: Offset
+  readonly #offsets: Uint8Array
+  readonly #times: Uint8Array
+  readonly #aborted: Uint8Array
+
+  constructor(base: Offset, extras: Omit<SegmentExtras, 'producers'>) {
+    this.#base = base
+    // Of their own: the producers' state that came with them is not kept.
+    this.#offsets = Uint8Array.from(extras.offsetIndex)
+    this.#times = Uint8Array.from(extras.timeIndex)
+    this.#aborted = Uint8Array.from(extras.abortedIndex)
+  }
+
+  get bytes(): number {
+    return this.#offsets.length + this.#times.length + this.#aborted.length
+  }
+
+  abortedIn(from: Offset, to: Offset): readonly AbortedRange[] {
+    return abortedBetween(this.#aborted, from, to)
+  }
+
+  /** Where to scan from for the batch that holds `offset`. */
+  lookup(offset: Offset): ScanStart {
+    return this.#startAt(offset - this.#base)
+  }
+
+  /** Where to scan from for the first batch with a timestamp of at least `timestampMs`. */
+  lookupTimestamp(timestampMs: number): ScanStart {
+    const times = this.#times
+    const i = entriesBefore(times, TIME_ENTRY_BYTES, (at) => int64At(times, at) < timestampMs) - 1
+    return i < 0 ? { position: 0 } : this.#startAt(int32At(times, i * TIME_ENTRY_BYTES + 8))
+  }
+
+  /** Entries name the last offset of a batch, and the batch's position. */
+  #startAt(relative: number): ScanStart {
+    const offsets = this.#offsets
+    const i = entriesBefore(offsets, OFFSET_ENTRY_BYTES, (at) => int32At(offsets, at) <= relative) - 1
+    if (i < 0) return { position: 0 }
+    const at = i * OFFSET_ENTRY_BYTES
+    return { position: int32At(offsets, at + 4), lastOffset: this.#base + int32At(offsets, at) }
+  }
+}
+
+/** How many entries there are at the beginning for which `isBefore` is true. */
+function entriesBefore({ length }: Uint8Array, entryBytes: number, isBefore: (at: number) => boolean): number {
+  let low = 0
+  let high = Math.floor(length / entryBytes)
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (isBefore(middle * entryBytes)) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+export class TieredIndexes {
+  readonly #cache: ObjectCache
+  /** By the name of the extras, least recently used first. */
+  readonly #kept = new Map<string, KeptIndex>()
+  #bytes = 0
+
+  constructor(cache: ObjectCache) {
+    this.#cache = cache
+  }
+
+  /** Fails with ObjectStoreError. */
+  async of(segment: TieredSegment, caller: string): Promise<TieredIndex> {
+    const { extras } = segment
+    const known = this.#kept.get(extras)
+    if (known !== undefined) {
+      this.#kept.delete(extras)
+      this.#kept.set(extras, known)
+      return known.index
+    }
+    const kept: KeptIndex = { index: this.#load(segment, caller), bytes: 0 }
+    this.#kept.set(extras, kept)
+    try {
+      const index = await kept.index
+      if (this.#kept.get(extras) === kept) {
+        kept.bytes = index.bytes
+        this.#bytes += index.bytes
+        this.#makeRoom()
+      }
+      return index
+    } catch (error) {
+      this.#forget(extras, kept)
+      throw error
+    }
+  }
+
+  /** It led somewhere else than it said. */
+  distrust({ extras }: TieredSegment): void {
+    const kept = this.#kept.get(extras)
+    if (kept !== undefined) this.#forget(extras, kept)
+  }
+
+  async #load(segment: TieredSegment, caller: string): Promise<TieredIndex> {
+    const bytes = await this.#cache.fetch(segment.extras, caller)
+    return new TieredIndex(segment.from, decodeExtrasOf(segment, bytes))
+  }
+
+  #makeRoom(): void {
+    for (const [extras, kept] of this.#kept) {
+      if (this.#bytes <= INDEX_BYTES_MAX) return
+      this.#forget(extras, kept)
+    }
+  }
+
+  #forget(extras: string, kept: KeptIndex): void {
+    if (this.#kept.get(extras) !== kept) return
+    this.#kept.delete(extras)
+    this.#bytes -= kept.bytes
+  }
+}

@@ -1,0 +1,349 @@
+// The records of one partition that are in the bucket, for readers.
+//
+//   where → the list of segments in force, the index of one, or where the last read ended
+//   what  → whole batches out of the cache, each with a right checksum and in the epoch that the log has there
+
+import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
+import type { EpochTable } from '../../base/epoch-table.ts'
+import type { TierState } from '../../base/tier-state.ts'
+import type { QuietLog } from '../../env/quiet-log.ts'
+import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
+import { batchesIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
+import type { AbortedRange, OlderRecords } from '../../replicated-log/remote-log.ts'
+import { scanBatches } from '../../storage/segments/batch-scan.ts'
+import { readBatches } from '../../storage/segments/read-batches.ts'
+import type { MemoryPool } from '../../storage/cache/memory-pool.ts'
+import type { ScanStart } from '../../storage/indexes/segment-index.ts'
+import { type ReadRequest, type SegmentInfo, type StoredBytes, StoreError } from '../../storage/store.ts'
+import type { TieredSegment } from '../manifest.ts'
+import type { ObjectCache } from './object-cache.ts'
+import { tieredPartitionOf } from '../object-names.ts'
+import { type AheadOf, readAhead } from './read-ahead.ts'
+import type { TieredIndexes } from './read-indexes.ts'
+import { type ReadPlace, ReadPlaces } from './read-places.ts'
+import type { TierList } from '../tier-list.ts'
+import { TieredObject } from './tiered-object.ts'
+import { verifyRange } from '../verify-range.ts'
+
+/** What the partitions of a node share. */
+export interface TierReaders {
+  /** Uncached. */
+  readonly store: Pick<ObjectStore, 'get'>
+  readonly isFenced: () => boolean
+  readonly cache: ObjectCache
+  readonly indexes: TieredIndexes
+  readonly lists: { open(manifest: string): Promise<TierList> }
+  readonly buffers: MemoryPool
+  readonly partBytes: number
+  readonly log: QuietLog
+}
+
+export interface TieredLog {
+  readonly id: LogId
+  /** For the node's log. */
+  readonly topic: () => string | undefined
+  /** In force, as this node knows it. */
+  readonly state: () => TierState | undefined
+  /** Of the log, from its start on. */
+  readonly epochs: () => EpochTable
+  /** An object is missing or damaged whose records are still on this disk. */
+  readonly onDamaged?: () => void
+}
+
+/** The segment that a read has reached, for the log line if it fails. */
+interface Reading {
+  segment?: TieredSegment
+}
+
+/** A state that changed meanwhile, or bytes that came wrong, are worth another look. */
+const TRIES = 3
+const START: ScanStart = { position: 0 }
+/** Every log ends below. */
+const END_MAX = asOffset(Infinity)
+
+export class TierReader implements OlderRecords {
+  readonly #shared: TierReaders
+  readonly #log: TieredLog
+  readonly #places: ReadPlaces
+  /** Whose manifest was looked into last. */
+  #known: TierState | undefined
+
+  constructor(shared: TierReaders, log: TieredLog) {
+    this.#shared = shared
+    this.#log = log
+    this.#places = new ReadPlaces(log.id)
+  }
+
+  get state(): TierState | undefined {
+    return this.#log.state()
+  }
+
+  async verifiedUpTo(from: Offset, to: Offset): Promise<Offset> {
+    const { state } = this
+    if (state === undefined || this.#shared.isFenced()) return from
+    const { upTo, failure, isDamaged } = await verifyRange(this.#shared, state, { from, to })
+    // Another leader's manifest may list other objects for these offsets.
+    if (this.state?.epoch !== state.epoch || this.#shared.isFenced()) return from
+    if (failure !== undefined && this.state === state) {
+      const message = 'local segments are kept: their copy in the object store cannot be verified'
+      this.#shared.log.warn(message, { ...this.#names, offset: upTo, error: failure })
+    }
+    if (isDamaged === true) this.#log.onDamaged?.()
+    return upTo
+  }
+
+  read(request: ReadRequest): Promise<StoredBytes> {
+    return this.#trying((state, reading) => this.#read(state, request, reading))
+  }
+
+  async abortedIn(from: Offset, to: Offset): Promise<readonly AbortedRange[]> {
+    if (from >= to) return []
+    const aborted =
+      this.state === undefined
+        ? undefined
+        : await this.#trying((state, reading) => this.#abortedIn(state, { from, to }, reading))
+    if (aborted !== undefined) return aborted
+    // Not `offset-out-of-range`, which makes consumers reset their position.
+    const message = `${this.#log.id} does not have offsets ${from} to ${to - 1} in the object store`
+    throw new StoreError('not-local', message)
+  }
+
+  seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined> {
+    if (this.state === undefined) return Promise.resolve(undefined)
+    return this.#trying(async (state, reading) => {
+      const list = await this.#listFor(state, asOffset(state.end.offset - 1))
+      const first = await list.reaching(timestampMs)
+      if (first === undefined) return undefined
+      for await (const segment of list.from(first.from)) {
+        if (segment.from >= below) return undefined
+        if (segment.maxTimestampMs < timestampMs) continue
+        reading.segment = segment
+        const found = await this.#seekIn(segment, timestampMs, state.start)
+        if (found !== undefined) return found < below ? found : undefined
+      }
+      return undefined
+    })
+  }
+
+  async oldest(wanted: (segment: SegmentInfo) => boolean): Promise<readonly SegmentInfo[]> {
+    if (this.state === undefined) return []
+    return this.#trying(async (state) => {
+      const found: SegmentInfo[] = []
+      const list = await this.#listFor(state, asOffset(state.end.offset - 1))
+      for await (const segment of list.from(state.start)) {
+        const { from: baseOffset, to: endOffset, bytes, maxTimestampMs, firstTimestampMs } = segment
+        const info = { baseOffset, endOffset, bytes, maxTimestampMs, firstTimestampMs }
+        if (!wanted(info)) break
+        found.push(info)
+      }
+      return found
+    })
+  }
+
+  async maxTimestampMs(): Promise<number> {
+    if (this.state === undefined) return -1
+    return this.#trying(async (state) => {
+      const { manifest } = await this.#listFor(state, asOffset(state.end.offset - 1))
+      const all = [...manifest.pages, ...manifest.segments]
+      return all.reduce((most, { maxTimestampMs }) => Math.max(most, maxTimestampMs), -1)
+    })
+  }
+
+  async #trying<T>(body: (state: TierState, reading: Reading) => Promise<T>): Promise<T> {
+    for (let tries = 1; ; tries++) {
+      const { state } = this
+      if (state === undefined) throw this.#notThere('is not in the object store')
+      const reading: Reading = {}
+      try {
+        return await body(state, reading)
+      } catch (error) {
+        if (tries === TRIES || !mayBeOld(error)) {
+          this.#tellOf(error, state, reading)
+          throw error
+        }
+        this.#places.clear()
+        this.#known = undefined
+      }
+    }
+  }
+
+  get #names(): { log: LogId; topic: string | undefined; partition: number } {
+    const { id, topic } = this.#log
+    return { log: id, topic: topic(), partition: tieredPartitionOf(id).partition }
+  }
+
+  #tellOf(error: unknown, { manifest }: TierState, { segment }: Reading): void {
+    if (error instanceof StoreError && error.code === 'offset-out-of-range') return
+    const where =
+      segment === undefined
+        ? { manifest }
+        : { object: segment.records, firstOffset: segment.from, lastOffset: segment.to - 1 }
+    this.#shared.log.warn('a read from tiered storage failed; consumers will retry', {
+      ...this.#names,
+      ...where,
+      error: error instanceof Error ? error.message : String(error),
+    })
+  }
+
+  async #read(state: TierState, request: ReadRequest, reading: Reading): Promise<StoredBytes> {
+    const { from } = request
+    if (from < state.start || from >= state.end.offset) {
+      throw this.#notThere(
+        `has offsets from ${state.start} to ${state.end.offset} in the object store, and not ${from}`,
+      )
+    }
+    const place = this.#places.at(from, state) ?? (await this.#find(state, from, reading))
+    const segment = place.segment ?? (await this.#segmentAt(state, from))
+    reading.segment = segment
+    const object = this.#open(segment, place.reader)
+    // What the object has above the segment's end was lost.
+    const below = asOffset(Math.min(request.below, segment.to, state.end.offset))
+    try {
+      const { read, hint } = await readBatches(
+        object,
+        { directory: segment.records, base: segment.from, bytes: segment.bytes, intervalBytes: 0 },
+        { from, below, maxBytes: request.maxBytes },
+        { start: place.start, buffers: this.#shared.buffers },
+      )
+      this.#checkEpochs(read)
+      const { position } = hint
+      object.spendTo(position)
+      const { hasWaited } = object
+      const parts = this.#places.wentOn({ from, place, segment, hint, state, hasWaited })
+      if (parts > 0) this.#readAhead(state, { segment, position, parts, caller: place.reader })
+      return read
+    } catch (error) {
+      if (isCorrupt(error)) {
+        object.distrust()
+        this.#shared.indexes.distrust(segment)
+      }
+      throw error
+    }
+  }
+
+  /** Undefined: the manifest does not list the whole range, so an empty list would expose aborted records. */
+  async #abortedIn(
+    state: TierState,
+    { from, to }: { readonly from: Offset; readonly to: Offset },
+    reading: Reading,
+  ): Promise<readonly AbortedRange[] | undefined> {
+    // By marker: a transaction is listed with every segment that it overlaps.
+    const found = new Map<Offset, AbortedRange>()
+    let next = from
+    for await (const segment of (await this.#listFor(state, asOffset(to - 1))).from(from)) {
+      if (segment.from > next) break
+      reading.segment = segment
+      const end = asOffset(Math.min(to, segment.to))
+      if (segment.aborted !== undefined) {
+        const index = await this.#shared.indexes.of(segment, this.#log.id)
+        for (const one of index.abortedIn(next, end)) {
+          if (!found.has(one.lastOffset)) found.set(one.lastOffset, one)
+        }
+      }
+      if (end === to) return [...found.values()].toSorted((a, b) => a.lastOffset - b.lastOffset)
+      next = end
+    }
+    return undefined
+  }
+
+  async #find(state: TierState, from: Offset, reading: Reading): Promise<ReadPlace> {
+    const segment = await this.#segmentAt(state, from)
+    reading.segment = segment
+    const start = from === segment.from ? { position: 0, baseOffset: from } : await this.#lookUp(segment, from)
+    return this.#places.begin(segment, start)
+  }
+
+  async #lookUp(segment: TieredSegment, from: Offset): Promise<ScanStart> {
+    if (this.#isSmall(segment)) return START
+    return (await this.#shared.indexes.of(segment, this.#log.id)).lookup(from)
+  }
+
+  /** Of one part, which has to be fetched anyway. */
+  #isSmall({ bytes }: TieredSegment): boolean {
+    return bytes < 1.5 * this.#shared.partBytes
+  }
+
+  async #seekIn(segment: TieredSegment, timestampMs: number, start: Offset): Promise<Offset | undefined> {
+    const object = this.#open(segment, this.#log.id)
+    const from = this.#isSmall(segment)
+      ? START
+      : (await this.#shared.indexes.of(segment, this.#log.id)).lookupTimestamp(timestampMs)
+    let found: Offset | undefined
+    try {
+      await scanBatches(object, { from, end: segment.bytes, base: segment.from }, (batch) => {
+        if (batch.baseOffset >= segment.to) return false
+        if (batch.lastOffset < start || batch.maxTimestampMs < timestampMs) return true
+        found = asOffset(Math.max(batch.baseOffset, start))
+        return false
+      })
+    } catch (error) {
+      if (isCorrupt(error)) {
+        object.distrust()
+        this.#shared.indexes.distrust(segment)
+      }
+      throw error
+    }
+    return found
+  }
+
+  #open(segment: TieredSegment, caller: string): TieredObject {
+    const { cache, partBytes } = this.#shared
+    return new TieredObject(segment, { cache, partBytes, caller })
+  }
+
+  async #segmentAt(state: TierState, offset: Offset): Promise<TieredSegment> {
+    const segment = await (await this.#listFor(state, offset)).holding(offset)
+    if (segment !== undefined) return segment
+    // The metadata and the manifest that it names don't agree, and a reader must not take that for the end.
+    throw new ObjectStoreError('corrupt', `${state.manifest} lists no segment with offset ${offset}`)
+  }
+
+  /**
+   * The list in force, or an earlier one of the same leader that holds the offset as well: a leader only adds at the end and takes from the
+   * beginning, once it has begun. So not every new segment makes readers fetch the list again. But one with an end that the log does not
+   * hold lists what was lost.
+   */
+  #listFor(state: TierState, offset: Offset): Promise<TierList> {
+    let known = this.#known
+    const isEnough =
+      known?.epoch === state.epoch && offset < known.end.offset && this.#log.epochs().holds(known.end, END_MAX)
+    if (known === undefined || !isEnough) known = this.#known = state
+    return this.#shared.lists.open(known.manifest)
+  }
+
+  #readAhead(state: TierState, from: Omit<AheadOf, 'partBytes' | 'next'>): void {
+    const { cache, partBytes } = this.#shared
+    const next = (segment: TieredSegment): Promise<TieredSegment | undefined> =>
+      segment.to < state.end.offset ? this.#segmentAt(state, segment.to) : Promise.resolve(undefined)
+    // Whoever comes to read it learns what is wrong.
+    readAhead(cache, { ...from, partBytes, next }).catch(() => {})
+  }
+
+  /**
+   * The leader epoch lies outside a batch's checksum, and the log knows it. What was lost and written again with the same offsets has
+   * another one.
+   */
+  #checkEpochs({ chunks }: StoredBytes): void {
+    const epochs = this.#log.epochs()
+    for (const chunk of chunks) {
+      for (const at of batchesIn(chunk)) {
+        const offset = lastOffsetAt(chunk, at)
+        if (leaderEpochAt(chunk, at) === epochs.epochAt(offset)) continue
+        throw new StoreError(
+          'corrupt',
+          `the batch at offset ${offset} of ${this.#log.id} has a different leader epoch in the object store than the log expects`,
+        )
+      }
+    }
+  }
+
+  #notThere(what: string): StoreError {
+    return new StoreError('offset-out-of-range', `${this.#log.id} ${what}`)
+  }
+}
+
+const isCorrupt = (error: unknown): boolean =>
+  (error instanceof StoreError || error instanceof ObjectStoreError) && error.code === 'corrupt'
+
+const mayBeOld = (error: unknown): boolean =>
+  isCorrupt(error) || (error instanceof ObjectStoreError && error.code === 'not-found')

@@ -1,0 +1,79 @@
+// Reading from the bucket, for a node: opened once, and asked for the older records of each partition.
+
+import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import type { Metrics } from '../../base/metrics/registry.ts'
+import type { Env } from '../../env/env.ts'
+import { QuietLog } from '../../env/quiet-log.ts'
+import type { ObjectStore } from '../../objects/object-store.ts'
+import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import { MemoryPool } from '../../storage/cache/memory-pool.ts'
+import { CacheFiles } from './cache-files.ts'
+import { ObjectCache } from './object-cache.ts'
+import { TieredIndexes } from './read-indexes.ts'
+import { TierReadMetrics } from './read-metrics.ts'
+import type { TierLists } from '../tier-list.ts'
+import { TierReader, type TieredLog, type TierReaders } from './tier-reader.ts'
+import { CACHED_PART_BYTES } from './tiered-object.ts'
+
+export interface TierReadingOptions {
+  readonly env: Pick<Env, 'clock' | 'disk' | 'timers' | 'log'>
+  readonly store: Pick<ObjectStore, 'get'>
+  readonly lists: Pick<TierLists, 'open'>
+  /** While it is, no local segment is released: the holder of the lease may delete any object. */
+  readonly isFenced: () => boolean
+  /** The node's data directory, open and locked. */
+  readonly directory: string
+  /** In force now. */
+  readonly config: () => Pick<
+    BrokerConfigs,
+    'remote.log.reader.threads' | 'chronik.object.cache.bytes' | 'chronik.object.cache.memory.bytes'
+  >
+  readonly metrics: Metrics
+  readonly partBytes?: number
+}
+
+/** Clients ask again and again while a store is down. */
+const LOG_INTERVAL_MS = 60_000
+/** In the data directory. */
+const CACHE_FOLDER = 'object-cache'
+
+export class TierReading {
+  readonly #shared: TierReaders
+
+  /** What an earlier process left in the cache goes in the background. */
+  constructor(options: TierReadingOptions) {
+    const { env, store, lists, config } = options
+    const atStart = config()
+    const files = new CacheFiles(env, {
+      directory: `${options.directory}/${CACHE_FOLDER}`,
+      bytesMax: atStart['chronik.object.cache.bytes'],
+    })
+    void files.open()
+    const cache = new ObjectCache({
+      store,
+      files,
+      clock: env.clock,
+      metrics: new TierReadMetrics(options.metrics),
+      memoryBytesMax: atStart['chronik.object.cache.memory.bytes'],
+      requestsMax: () => config()['remote.log.reader.threads'],
+    })
+    this.#shared = {
+      log: new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS }),
+      store,
+      isFenced: options.isFenced,
+      cache,
+      lists,
+      indexes: new TieredIndexes(cache),
+      buffers: new MemoryPool(),
+      partBytes: options.partBytes ?? CACHED_PART_BYTES,
+    }
+  }
+
+  recordsOf(log: TieredLog): OlderRecords {
+    return new TierReader(this.#shared, log)
+  }
+
+  close(): void {
+    this.#shared.cache.close()
+  }
+}

@@ -1,0 +1,71 @@
+// An object with record batches, read as if it were a segment file: in parts of some MB that come from the cache.
+
+import type { DiskFile } from '../../env/disk.ts'
+import type { ObjectCache, ObjectPart } from './object-cache.ts'
+import type { TieredSegment } from '../manifest.ts'
+
+/** One request each, and so many of them for a gigabyte. */
+export const CACHED_PART_BYTES = 4 * 1024 * 1024
+
+export interface TieredObjectOptions {
+  readonly cache: ObjectCache
+  readonly caller: string
+  readonly partBytes: number
+}
+
+export class TieredObject implements Pick<DiskFile, 'read'> {
+  readonly #segment: TieredSegment
+  readonly #options: TieredObjectOptions
+  readonly #read = new Set<ObjectPart>()
+  /** Whether something had to be fetched, from this node's disk at least. */
+  hasWaited = false
+
+  constructor(segment: TieredSegment, options: TieredObjectOptions) {
+    this.#segment = segment
+    this.#options = options
+  }
+
+  async read(target: Uint8Array, position: number): Promise<number> {
+    const end = Math.min(position + target.length, this.#segment.bytes)
+    if (end <= position) return 0
+    const parts = partsBetween(this.#segment, { from: position, to: end }, this.#options.partBytes)
+    const { cache, caller } = this.#options
+    for (const part of parts) this.#read.add(part)
+    if (parts.some((part) => !cache.isHere(part))) this.hasWaited = true
+    const reads = parts.map((part) => {
+      const from = Math.max(position, part.from)
+      const to = Math.min(end, part.to)
+      return cache.read(part, caller, (content) =>
+        target.set(content.subarray(from - part.from, to - part.from), from - position),
+      )
+    })
+    await Promise.all(reads)
+    return end - position
+  }
+
+  /** Its reader has everything below. */
+  spendTo(position: number): void {
+    for (const part of this.#read) if (part.to <= position) this.#options.cache.spend(part)
+  }
+
+  /** It is not what was written: the next read fetches it anew. */
+  distrust(): void {
+    for (const part of this.#read) this.#options.cache.forget(part)
+  }
+}
+
+/** Those that hold bytes of the range. The last part of an object takes a rest that is too small for a request of its own. */
+export function partsBetween(
+  { records: name, bytes }: Pick<TieredSegment, 'records' | 'bytes'>,
+  { from, to }: { readonly from: number; readonly to: number },
+  partBytes: number,
+): ObjectPart[] {
+  const count = Math.max(1, Math.round(bytes / partBytes))
+  const parts: ObjectPart[] = []
+  const first = Math.min(count - 1, Math.floor(from / partBytes))
+  for (let i = first; i < count && i * partBytes < to; i++) {
+    const end = i === count - 1 ? bytes : (i + 1) * partBytes
+    parts.push({ name, from: i * partBytes, to: end })
+  }
+  return parts
+}

@@ -1,0 +1,343 @@
+// One partition of `__transaction_state` on this node. While the node leads it, the shard decides its ids' requests, completes decided
+// transactions, aborts those that time out, and expires unused ids.
+
+import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import type { BoundLog } from '../env/bound-log.ts'
+import type { Env } from '../env/env.ts'
+import type { SeldomLog } from '../env/seldom-log.ts'
+import { Turns } from '../env/turns.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
+import { shortened } from '../security/audit.ts'
+import type { MarkerRound, MarkerSender } from './marker-sender.ts'
+import { packPartitions, unpackPartitions } from './partition-set.ts'
+import type { RetryClock } from './retry-clock.ts'
+import { isPrepared, isUnfinished, type TransactionMetadata } from './transaction-metadata.ts'
+import type { TransactionCounts, TransactionMetrics } from './transaction-metrics.ts'
+import { decodeTransactionRecord, encodeTransactionRecord, type TransactionRecord } from './transaction-records.ts'
+import { type TransactionRow, TransactionTable, weightOfId } from './transaction-table.ts'
+import { TransitionQueue, type TransitionResult } from './transition-queue.ts'
+import {
+  type AddPartitions,
+  decideAdd,
+  decideComplete,
+  decideEnd,
+  decideForcedAbort,
+  decideInit,
+  decideVerify,
+  type EndTransaction,
+  holdsTransaction,
+  type InitTransactions,
+  type ProducerInPartition,
+  respondWith,
+  type VerifyPartition,
+} from './transitions.ts'
+
+export interface TransactionShardOptions {
+  readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
+  readonly log: ReplicatedLog
+  readonly configs: () => BrokerConfigs
+  readonly markers: Pick<MarkerSender, 'send'>
+  readonly retries: RetryClock
+  readonly metrics: TransactionMetrics
+  readonly bounds: BoundLog
+  readonly seldomLog: SeldomLog
+  /** What all shards of this node count against `chronik.transactional.ids.max`. */
+  readonly totalWeight: () => number
+  readonly nextProducerId: () => Promise<number | undefined>
+}
+
+export interface EndTransactionResult extends TransitionResult {
+  /** The request came over an older connection than the transaction's partitions, so it may be meant for an earlier transaction. */
+  readonly isStale?: boolean
+}
+
+const COMMIT_TIMEOUT_MS = 5_000
+/** Looking at a row takes a small part of a step of `Turns`. */
+const STEPS_PER_ROW = 0.05
+
+export class TransactionShard {
+  readonly #options: TransactionShardOptions
+  readonly #table: TransactionTable
+  readonly #shard: CoordinatorShard<TransactionRecord>
+  readonly #queue: TransitionQueue
+  /** The prepared transactions that this node is completing, by transactional id. */
+  readonly #rounds = new Map<string, MarkerRound>()
+  /** When the newest connection that added partitions to each Ongoing transaction was accepted. Only the leader knows. */
+  readonly #connectedAtMs = new Map<string, number>()
+
+  constructor(options: TransactionShardOptions) {
+    const { env, log, nextProducerId } = options
+    this.#options = options
+    this.#table = new TransactionTable(env.clock)
+    this.#shard = new CoordinatorShard<TransactionRecord>({
+      env,
+      log,
+      commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
+      state: {
+        encode: encodeTransactionRecord,
+        decode: decodeTransactionRecord,
+        apply: (record, { offset }) => this.#apply(record, offset),
+        clear: () => this.#table.clear(),
+        serve: () => this.#serve(),
+        resign: () => {
+          this.#queue.resign()
+          this.#rounds.clear()
+          this.#connectedAtMs.clear()
+        },
+      },
+    })
+    const parts = { shard: this.#shard, table: this.#table }
+    this.#queue = new TransitionQueue({ clock: env.clock, log, nextProducerId, ...parts })
+    this.#shard.start()
+  }
+
+  close(): void {
+    this.#shard.close()
+  }
+
+  get unavailable(): ErrorCode {
+    return this.#shard.unavailable
+  }
+
+  /** NONE if this node is the coordinator and its table is not stale (law R9). */
+  confirm(): Promise<ErrorCode> {
+    return this.#shard.confirm()
+  }
+
+  get weight(): number {
+    return this.#table.weight
+  }
+
+  rows(): Iterable<TransactionRow> {
+    return this.#table.all()
+  }
+
+  counts(): TransactionCounts {
+    let open = 0
+    let oldestOpenMs = 0
+    const ageOf = this.#ageReader()
+    for (const row of this.#table.unfinished()) {
+      open++
+      oldestOpenMs = Math.max(oldestOpenMs, ageOf(row))
+    }
+    return { ids: this.#table.size, open, oldestOpenMs }
+  }
+
+  /** As in Kafka, a prepared transaction lists only the partitions that still need a marker. */
+  describe(id: string): TransactionMetadata | undefined {
+    const metadata = this.#table.get(id)?.metadata
+    const round = this.#rounds.get(id)
+    if (metadata === undefined || round === undefined) return metadata
+    const remaining = Array.from(round.remaining, ({ topic, partition }) => [topic, [partition]] as const)
+    return { ...metadata, partitions: packPartitions(remaining) }
+  }
+
+  init(id: string, request: InitTransactions): Promise<TransitionResult> {
+    const { configs, totalWeight, bounds, metrics } = this.#options
+    return this.#queue.submit(id, (current, context) => {
+      const max = configs()['chronik.transactional.ids.max']
+      if (current === undefined && totalWeight() + weightOfId(id) > max) {
+        bounds.refused('a transactional id', 'chronik.transactional.ids.max', max, { transactionalId: id })
+        return respondWith(ErrorCode.POLICY_VIOLATION)
+      }
+      const transition = decideInit(current, request, context)
+      if (transition.kind === 'wait' && transition.next !== undefined) {
+        metrics.forcedAborts.fenced.add()
+      }
+      return transition
+    })
+  }
+
+  /** `connectedAtMs`: when the client's connection was accepted, if the client asks itself. */
+  add(id: string, request: AddPartitions, connectedAtMs?: number): Promise<TransitionResult> {
+    const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
+    return this.#queue.submit(id, (current, { nowMs }) => {
+      const transition = decideAdd(current, request, { nowMs, partitionsMax })
+      if (transition.kind !== 'respond') return transition
+      if (transition.errorCode === ErrorCode.POLICY_VIOLATION) {
+        const setting = 'chronik.transaction.partitions.max'
+        this.#options.bounds.refused('a partition of a transaction', setting, partitionsMax, { transactionalId: id })
+      }
+      if (transition.errorCode === ErrorCode.NONE && connectedAtMs !== undefined) {
+        const newest = Math.max(connectedAtMs, this.#connectedAtMs.get(id) ?? connectedAtMs)
+        this.#connectedAtMs.set(id, newest)
+      }
+      return transition
+    })
+  }
+
+  verify(id: string, request: VerifyPartition): Promise<TransitionResult> {
+    const partitionsMax = this.#options.configs()['chronik.transaction.partitions.max']
+    return this.#queue.submit(id, (current) => decideVerify(current, request, partitionsMax))
+  }
+
+  async end(id: string, request: EndTransaction, connectedAtMs: number): Promise<EndTransactionResult> {
+    let isStale = false
+    const result = await this.#queue.submit(id, (current, context) => {
+      const transition = decideEnd(current, request, context)
+      // In version 1 all transactions of a producer have one epoch, so a delayed request would end the next one (KAFKA-17754).
+      isStale =
+        request.clientVersion !== 2 &&
+        transition.kind === 'respond' &&
+        transition.next !== undefined &&
+        connectedAtMs < (this.#connectedAtMs.get(id) ?? connectedAtMs)
+      return isStale ? respondWith(ErrorCode.CONCURRENT_TRANSACTIONS) : transition
+    })
+    return { ...result, isStale }
+  }
+
+  /**
+   * NONE: this shard holds the transaction. INVALID_PRODUCER_EPOCH: it does not, and holds a later one of the producer.
+   * TRANSACTIONAL_ID_NOT_FOUND: it does not. The caller has confirmed the shard.
+   */
+  inquire(open: ProducerInPartition): ErrorCode {
+    return verdictOn(this.#table.unfinishedOf(open.producerId)?.metadata, open)
+  }
+
+  /** For an operator. As `inquire`, but NONE says that the abort is decided, and INVALID_TXN_STATE that a commit is. */
+  async abort(open: ProducerInPartition): Promise<ErrorCode> {
+    const row = this.#table.unfinishedOf(open.producerId)
+    if (row === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+    const { errorCode, wrote } = await this.#queue.submit(row.transactionalId, (current, context) => {
+      const verdict = verdictOn(current, open)
+      if (current === undefined || verdict !== ErrorCode.NONE) return respondWith(verdict)
+      if (current.state === 'PrepareCommit') return respondWith(ErrorCode.INVALID_TXN_STATE)
+      if (current.state === 'PrepareAbort') return respondWith(ErrorCode.NONE)
+      if (current.producerEpoch === open.producerEpoch) return decideForcedAbort(current, true, context)
+      // The request names a later epoch. Any verdict of "not held" would allow a direct marker.
+      return respondWith(ErrorCode.INVALID_TXN_STATE)
+    })
+    if (wrote === true) this.#options.metrics.forcedAborts.operator.add()
+    return errorCode
+  }
+
+  #apply(record: TransactionRecord, offset: number): void {
+    const row = this.#table.apply(record, offset)
+    if (this.#shard.serving === undefined) return
+    const id = record.transactionalId
+    this.#rounds.delete(id)
+    if (row === undefined || isPrepared(row.metadata)) this.#connectedAtMs.delete(id)
+    if (row === undefined || !isPrepared(row.metadata)) return
+    const { committed, aborted } = this.#options.metrics
+    const counter = row.metadata.state === 'PrepareCommit' ? committed : aborted
+    counter.add()
+    void this.#complete(row)
+  }
+
+  #serve(): void {
+    const { configs } = this.#options
+    // Every partition gets its marker again, also one that has it: that fences the previous coordinator there.
+    for (const row of this.#table.unfinished()) {
+      if (isPrepared(row.metadata)) void this.#complete(row)
+    }
+    this.#scanEvery(
+      () => configs()['transaction.abort.timed.out.transaction.cleanup.interval.ms'],
+      () => this.#table.unfinished(),
+      (row) => this.#abortIfTimedOut(row),
+    )
+    this.#scanEvery(
+      () => configs()['transaction.remove.expired.transaction.cleanup.interval.ms'],
+      () => this.#table.all(),
+      (row) => this.#expireIfUnused(row),
+    )
+  }
+
+  async #complete({ transactionalId, metadata, offset }: TransactionRow): Promise<void> {
+    const { env, markers, retries, metrics } = this.#options
+    const startedMs = env.clock.monotonicMs()
+    const targets = unpackPartitions(metadata.partitions).flatMap(([topic, indexes]) =>
+      indexes.map((partition) => ({ topic, partition })),
+    )
+    const round: MarkerRound = {
+      transactionalId,
+      marker: {
+        producerId: metadata.producerId,
+        producerEpoch: metadata.producerEpoch,
+        committed: metadata.state === 'PrepareCommit',
+        transactionVersion: metadata.clientVersion === 2 ? 2 : 1,
+        position: { coordinatorEpoch: this.#shard.serving ?? -1, offset },
+      },
+      topicIds: metadata.topicIds,
+      remaining: new Set(targets),
+      isCurrent: () => this.#rounds.get(transactionalId) === round,
+      confirm: async () => (await this.confirm()) === ErrorCode.NONE && round.isCurrent(),
+    }
+    this.#rounds.set(transactionalId, round)
+    await markers.send(round)
+    if (!round.isCurrent()) return
+    metrics.markerSeconds.observe((env.clock.monotonicMs() - startedMs) / 1000)
+    // Applying the Complete record ends the round. It goes first, so that a waiting join shares its write.
+    for (let attempt = 0; round.isCurrent(); attempt++) {
+      await this.#queue.submit(
+        transactionalId,
+        (current, { nowMs }) => (current === metadata ? decideComplete(current, nowMs) : respondWith(ErrorCode.NONE)),
+        true,
+      )
+      if (round.isCurrent()) await retries.after(attempt)
+    }
+  }
+
+  /** `visit` returns a promise where it began a write, which takes a whole step. */
+  #scanEvery(
+    intervalMs: () => number,
+    rows: () => Iterable<TransactionRow>,
+    visit: (row: TransactionRow) => Promise<unknown> | undefined,
+  ): void {
+    const epoch = this.#shard.serving
+    const scan = async (): Promise<void> => {
+      const turns = new Turns(this.#options.env.timers)
+      // A copy, because a row that is rewritten moves to the end of its map.
+      for (const row of Array.from(rows())) {
+        await turns.take(visit(row) === undefined ? STEPS_PER_ROW : 1)
+        if (this.#shard.serving !== epoch) return
+      }
+      this.#shard.after(intervalMs(), () => void scan())
+    }
+    this.#shard.after(intervalMs(), () => void scan())
+  }
+
+  #abortIfTimedOut(row: TransactionRow): Promise<void> | undefined {
+    const { transactionalId, metadata } = row
+    const { producerId, producerEpoch, timeoutMs, startMs } = metadata
+    if (metadata.state !== 'Ongoing' || this.#ageReader()(row) <= timeoutMs) return undefined
+    const aborted = this.#queue.submit(transactionalId, (current, context) =>
+      current?.state === 'Ongoing' && current.startMs === startMs
+        ? decideForcedAbort(current, false, context)
+        : respondWith(ErrorCode.NONE),
+    )
+    return aborted.then(({ wrote }) => {
+      if (wrote !== true) return undefined
+      const { metrics, seldomLog } = this.#options
+      metrics.forcedAborts.timeout.add()
+      const id = shortened(transactionalId)
+      const fields = { transactionalId: id, producerId, producerEpoch, timeoutMs }
+      return seldomLog.write('info', id, 'aborted a transaction that timed out', fields)
+    })
+  }
+
+  #expireIfUnused({ transactionalId, metadata }: TransactionRow): Promise<unknown> | undefined {
+    const { env, configs } = this.#options
+    const expiresMs = metadata.updatedMs + configs()['transactional.id.expiration.ms']
+    if (isUnfinished(metadata) || env.clock.nowMs() < expiresMs) return undefined
+    return this.#queue.submit(transactionalId, (current) =>
+      current === metadata ? { kind: 'respond', errorCode: ErrorCode.NONE, next: null } : respondWith(ErrorCode.NONE),
+    )
+  }
+
+  /** The monotonic clock bounds the age from below, so a start time from a clock that ran ahead can't keep a transaction open. */
+  #ageReader(): (row: TransactionRow) => number {
+    const { clock } = this.#options.env
+    const [nowMs, monotonicMs] = [clock.nowMs(), clock.monotonicMs()]
+    return ({ metadata, seenAtMs }) => Math.max(nowMs - metadata.startMs, monotonicMs - seenAtMs)
+  }
+}
+
+function verdictOn(current: TransactionMetadata | undefined, open: ProducerInPartition): ErrorCode {
+  if (current?.producerId !== open.producerId) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+  if (holdsTransaction(current, open)) return ErrorCode.NONE
+  return current.producerEpoch > open.producerEpoch
+    ? ErrorCode.INVALID_PRODUCER_EPOCH
+    : ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
+}

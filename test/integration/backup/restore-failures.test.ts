@@ -1,0 +1,133 @@
+// What a restore can't restore stops nothing else, is named, is foreseen by a dry run where possible, and is finished by another run.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { OpenBackup } from '../../../src/backup/open-backup.ts'
+import { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
+import { addAccessRules } from '../../../src/client/admin/acls.ts'
+import { allCommitted } from '../../../src/client/admin/all-offsets.ts'
+import type { Cluster } from '../../../src/client/cluster.ts'
+import { Coordinator } from '../../../src/client/coordinator.ts'
+import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { findMade } from '../../../src/restore/made-topics.ts'
+import { RestoreIncomplete } from '../../../src/restore/restore-run.ts'
+import { PatternType, Permission, WILDCARD } from '../../../src/security/acl-binding.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
+import { BackedUp } from '../../../src/server/testing/backed-up.ts'
+import { copyOf, readLog, restoreOf } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const TOPICS = ['a', 'b', 'c']
+let made: Promise<MemoryStore> | undefined
+
+/** Each topic has three records. The group `wordy` has committed long metadata in `b`. */
+async function backupOfThree(): Promise<MemoryStore> {
+  made ??= (async () => {
+    const cluster = await SimCluster.start({ nodes: 1 })
+    const world = await BackedUp.of(cluster)
+    for (const topic of TOPICS) {
+      await cluster.create(topic)
+      let sent = 0
+      await cluster.settle(world.produce(topic, 1, () => sent++ === 3))
+    }
+    for (const group of ['plain', 'wordy']) {
+      const offsets = [{ topic: 'b', partition: 0, offset: 1, metadata: group.repeat(group === 'wordy' ? 100 : 1) }]
+      const coordinator = new Coordinator(world.client(), group)
+      await cluster.settle(commitOffsets(coordinator, group, offsets, NO_MEMBER, 5000))
+    }
+    await cluster.settle(world.backup().once(), 60_000)
+    return copyOf(world)
+  })()
+  const copy = new MemoryStore()
+  for (const [name, bytes] of (await made).objects) copy.objects.set(name, Uint8Array.from(bytes))
+  return copy
+}
+
+async function restore(cluster: SimCluster, store: MemoryStore) {
+  const run = await restoreOf(cluster, store, { memoryBytes: 1 })
+  return cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
+}
+
+async function stillRestoring(cluster: SimCluster, client: Cluster): Promise<string[]> {
+  const found = await cluster.settle(findMade(client, TOPICS))
+  return TOPICS.filter((name) => found.get(name)!.isRestoring)
+}
+
+async function firstPieceOfA(store: MemoryStore) {
+  const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+  const { id } = (await backup.metadata()).topics.get('a')!
+  return [...(await backup.pieces(new Set([id]))).values()][0]!.pieces[0]!
+}
+
+test('damaged records and a refused group fail only their topics, and another run finishes those', async () => {
+  const store = await backupOfThree()
+  const { object, at } = await firstPieceOfA(store)
+  store.objects.get(object)![at + 30]! ^= 1
+  const cluster = SimCluster.off({ nodes: 1, seed: 2 })
+  cluster.configs.set(1, { 'offset.metadata.max.bytes': '100' })
+  await cluster.boot(1)
+  const client = cluster.client()
+  const error: unknown = await restore(cluster, store).catch((thrown: unknown) => thrown)
+  assert.ok(error instanceof RestoreIncomplete)
+  assert.match(error.message, /^topic a: .*\ntopic b: commit of group wordy.*METADATA_TOO_LARGE[^\n]*$/)
+  assert.deepEqual([error.restored.topics, await stillRestoring(cluster, client)], [1, ['a', 'b']])
+  assert.equal((await cluster.settle(readLog(client, 'a'))).end, 0)
+  const groups = await cluster.settle(allCommitted(client))
+  assert.ok(groups.some(({ group, topics }) => group === 'plain' && topics.length === 1))
+
+  await cluster.stop(1)
+  cluster.configs.delete(1)
+  await cluster.boot(1)
+  const { topics, skipped } = await restore(cluster, await backupOfThree())
+  assert.deepEqual([topics, skipped, await stillRestoring(cluster, client)], [2, [], []])
+  assert.equal((await cluster.settle(readLog(client, 'a'))).batches.length, 3)
+})
+
+test('the plan foresees missing records, the limits of the cluster and a missing ACL', async () => {
+  const config = {
+    'chronik.topics.max': '2',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  }
+  const cluster = await SimCluster.start({ nodes: 1, seed: 2, config })
+  const store = await backupOfThree()
+  const planOfAll = async () => cluster.settle((await restoreOf(cluster, store)).plan())
+  await assert.rejects(planOfAll(), /would have 3 topics, but chronik.topics.max is 2/)
+
+  const run = await restoreOf(cluster, store, { topics: ['a'] })
+  const plan = await cluster.settle(run.plan())
+  assert.deepEqual(await run.expectedFailures(plan), [])
+  const { object } = await firstPieceOfA(store)
+  const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+  const lacking = await backupOfThree()
+  lacking.objects.delete(object)
+  const doomed = await restoreOf(cluster, store, { topics: ['a'], backup, store: lacking })
+  const failures = (await doomed.expectedFailures(plan)).map(({ what, error }) => `${what}: ${error.message}`)
+  assert.deepEqual(failures, [`topic a: ${object} is missing`])
+
+  const rule = {
+    principal: 'User:ANONYMOUS',
+    host: WILDCARD,
+    permission: Permission.deny,
+    operation: AclOperation.alter,
+    patternType: PatternType.literal,
+    resourceType: AclResource.cluster,
+    resourceName: CLUSTER_NAME,
+  }
+  await cluster.settle(addAccessRules(cluster.client(), [rule]))
+  await assert.rejects(planOfAll(), /needs the Alter ACL on the cluster/)
+})
+
+test('a partition without a leader is named while the restore waits, and then fails only its topic', async () => {
+  const cluster = await SimCluster.start({ nodes: 1, seed: 2 })
+  const client = cluster.client()
+  const leaderOf = client.leaderOf.bind(client)
+  client.leaderOf = (topic, partition) => (topic === 'a' ? undefined : leaderOf(topic, partition))
+  const run = await restoreOf(cluster, await backupOfThree(), { cluster: client, memoryBytes: 1 })
+  const running = run.run(await cluster.settle(run.plan())).catch((error: unknown) => error)
+  await cluster.pass(5_000)
+  assert.match(run.progress.delay ?? '', /restore a-0: LEADER_NOT_AVAILABLE/)
+  const error = await cluster.settle(running, 310_000)
+  assert.ok(error instanceof RestoreIncomplete)
+  assert.deepEqual([error.failures.map(({ what }) => what), error.restored.topics], [['topic a'], 2])
+})

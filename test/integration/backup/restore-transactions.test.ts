@@ -1,0 +1,175 @@
+// Backup and restore of transactions and of Kafka 4's groups, on whole clusters in simulated time.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { collected } from '../../../src/backup/testing/written-backup.ts'
+import { OpenBackup } from '../../../src/backup/open-backup.ts'
+import { verifyBackup } from '../../../src/backup/verify.ts'
+import { Level } from '../../../src/base/format-level.ts'
+import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
+import { Coordinator } from '../../../src/client/coordinator.ts'
+import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
+import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { BackedUp } from '../../../src/server/testing/backed-up.ts'
+import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import {
+  initialized,
+  SMALL_INTERNAL_TOPICS,
+  transact,
+  valuesOf,
+  workOn,
+} from '../../../src/server/testing/transaction-script.ts'
+
+const ALONE = { nodes: 1, config: SMALL_INTERNAL_TOPICS }
+const OUT = { topic: 'out', partition: 0 }
+
+async function restore(cluster: SimCluster, ...args: RestoreArguments) {
+  const run = await restoreOf(cluster, ...args)
+  return cluster.settle(run.run(await cluster.settle(run.plan())), 60_000)
+}
+
+type RestoreArguments = Parameters<typeof restoreOf> extends [unknown, ...infer Rest] ? Rest : never
+
+async function clusterAt(level: number): Promise<SimCluster> {
+  const cluster = SimCluster.off({ ...ALONE, seed: 3 })
+  cluster.levels.set(1, { min: Level.FIRST, max: level })
+  await cluster.boot(1)
+  return cluster
+}
+
+test('a restore keeps what was decided, aborts and lists what was open, and needs the level', async () => {
+  const old = await SimCluster.start(ALONE)
+  for (const topic of ['out', 'plain']) await old.create(topic)
+  const world = await BackedUp.of(old)
+  const client = world.client()
+  const slow = await old.settle(initialized(client, 'slow'))
+  const quick = await old.settle(initialized(client, 'quick', { protocol: 1 }))
+  await old.settle(transact(quick, { topic: 'out', values: ['a'], end: 'commit' }))
+  await old.settle(transact(quick, { topic: 'out', values: ['aborted'], end: 'abort' }))
+  await old.pass(100)
+  await old.settle(transact(slow, { topic: 'out', values: ['late'], end: 'open' }))
+  await old.settle(slow.sendOffsets('g', [{ ...OUT, offset: 1 }]))
+  await old.settle(transact(quick, { topic: 'out', values: ['b'], end: 'commit' }))
+  await old.settle(world.backup().once(), 60_000)
+  const early = (await old.settle(world.open()))!
+  assert.equal((await old.settle(verifyBackup(world.store, early, {}))).openTransactions, 1)
+  await old.settle(slow.commit())
+  await old.settle(world.backup().once(), 60_000)
+  const store = await copyOf(world)
+
+  const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
+  const reader = cluster.client()
+  const offsetsOf = async () => {
+    const found = await cluster.settle(fetchCommitted(new Coordinator(reader, 'g'), 'g', null, 5000))
+    return found.map(({ topic, offset }) => `${topic} ${offset}`)
+  }
+  const { topics, aborted } = await restore(cluster, store, { atMs: early.atMs })
+  const { producerId } = slow.identity!
+  assert.deepEqual([topics, aborted], [2, [{ ...OUT, producerId, firstOffset: 4 }]])
+  await cluster.pass(2000)
+  assert.deepEqual(await cluster.settle(valuesOf(reader, 'out')), ['a', 'b'])
+  assert.deepEqual(await offsetsOf(), [])
+  const again = await cluster.settle(initialized(reader, 'slow'))
+  await cluster.settle(transact(again, { topic: 'out', values: ['c'], end: 'commit' }))
+  await cluster.pass(100)
+  assert.deepEqual(await cluster.settle(valuesOf(reader, 'out')), ['a', 'b', 'c'])
+
+  const renames = new Map([['out', 'whole']])
+  assert.deepEqual((await restore(cluster, store, { topics: ['out'], renames })).aborted, [])
+  assert.deepEqual(await cluster.settle(valuesOf(reader, 'whole')), ['a', 'late', 'b'])
+  assert.deepEqual(await offsetsOf(), ['whole 1'])
+
+  const older = await clusterAt(Level.TRANSACTIONS - 1)
+  await assert.rejects(restore(older, store), {
+    name: 'RestoreRefused',
+    message: /^the transactional records of topic out need feature level 8\n.* level 7: .*cluster upgrade/,
+  })
+  assert.equal((await restore(older, store, { topics: ['plain'] })).topics, 1)
+
+  // As a backup process of version 0.2.0 would have written it.
+  const backup = (await OpenBackup.open(store, { backup: 'test' }))!
+  const marked = await backup.pieces('all')
+  for (const { pieces } of marked.values()) {
+    for (const piece of pieces) Object.assign(piece, { isTransactional: false })
+  }
+  backup.pieces = () => Promise.resolve(marked)
+  await assert.rejects(restore(older, store, { topics: ['out'], backup }), {
+    name: 'RestoreIncomplete',
+    message: /^topic out: the transactional records .* need feature level 8/,
+  })
+})
+
+test('consumer groups, share groups and group configs continue in the restored cluster', async () => {
+  const old = await SimCluster.start(ALONE)
+  await old.create('out')
+  const world = await BackedUp.of(old)
+  const client = world.client()
+  const producer = await old.settle(initialized(client, 'p'))
+  const write = (...values: string[]) => old.settle(transact(producer, { topic: 'out', values, end: 'commit' }))
+  const workers = { groupId: 'workers', topics: ['out'] }
+  const readers = { groupId: 'readers', topics: ['out'], protocol: 'consumer' } as const
+  const resource = { type: 'group', name: 'workers' } as const
+  await old.settle(alterConfig(client, resource, { 'share.auto.offset.reset': 'earliest' }))
+  await write('a', 'b')
+  await old.settle(workOn(client, workers, 2), 30_000)
+  const member = new GroupConsumer(client, { ...readers, startAt: 'beginning' })
+  for (let read = 0; read < 2;) read += (await old.settle(member.poll(100))).length
+  await old.settle(member.commit())
+  await old.settle(member.close())
+  await write('c', 'd')
+  await old.settle(world.backup().once(), 60_000)
+  const store = await copyOf(world)
+
+  const cluster = await SimCluster.start({ ...ALONE, seed: 2 })
+  const reader = cluster.client()
+  // Workers that are already running neither shut the restore out nor start from the wrong offset.
+  const working = workOn(reader, workers, 2)
+  await cluster.pass(1000)
+  const { groups, groupConfigs, leftOut } = await restore(cluster, store, { getMs: 3000 })
+  assert.deepEqual([groups, groupConfigs, leftOut], [2, 1, []])
+  assert.deepEqual(await cluster.settle(working, 30_000), ['c', 'd'])
+  const configs = await cluster.settle(describeConfig(reader, resource))
+  const set = configs.filter(({ isDefault }) => !isDefault).map(({ value }) => value)
+  assert.deepEqual(set, ['earliest'])
+  const successor = new GroupConsumer(reader, { ...readers, startAt: 'beginning' })
+  let next: string | undefined
+  while (next === undefined) {
+    const [record] = await cluster.settle(successor.poll(100))
+    if (record !== undefined) next = Buffer.from(record.value!).toString()
+  }
+  assert.equal(next, 'c')
+
+  await assert.rejects(
+    restore(await clusterAt(Level.TRANSACTIONS), store),
+    /group configs need feature level 9\nthe offsets of share group workers need feature level 10\n/,
+  )
+})
+
+test('offsets stay out of the backup while it lacks records that were acknowledged before them', async () => {
+  const old = await SimCluster.start({ config: SMALL_INTERNAL_TOPICS })
+  await old.create('in', { replicas: 3 })
+  await old.create('out', { assignments: [[3]] })
+  const world = await BackedUp.of(old)
+  const coordinator = new Coordinator(world.client(), 'g')
+  const commit = (offset: number) =>
+    old.settle(commitOffsets(coordinator, 'g', [{ topic: 'in', partition: 0, offset }], NO_MEMBER, 9000))
+  const backedUp = async (): Promise<number | undefined> => {
+    const backup = (await old.settle(world.open()))!
+    const [group] = await old.settle(collected(backup.committedOffsets()))
+    return group?.topics[0]?.partitions[0]?.offset
+  }
+  await commit(1)
+  const run = world.backup()
+  const running = run.continuously()
+  await old.pass(10_000)
+  old.kill(3)
+  await commit(2)
+  await old.pass(20_000)
+  assert.equal(await backedUp(), 1)
+  await old.boot(3)
+  await old.pass(15_000)
+  assert.equal(await backedUp(), 2)
+  run.end()
+  await old.settle(running, 60_000)
+})

@@ -1,0 +1,276 @@
+// A node that is told to stop and leaves only when the others can do without it (`chronik.stop.wait.ms`).
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
+
+const WAIT_MS = 60_000
+
+/** A cluster whose nodes are told to stop. */
+class Stopped {
+  readonly cluster: SimCluster
+  readonly #lines: readonly string[]
+  /** In this order they have gone. */
+  readonly gone: number[] = []
+
+  private constructor(cluster: SimCluster, lines: readonly string[]) {
+    this.cluster = cluster
+    this.#lines = lines
+  }
+
+  static async start(options: SimClusterOptions = {}): Promise<Stopped> {
+    const lines: string[] = []
+    const config = { 'chronik.stop.wait.ms': String(WAIT_MS), ...options.config }
+    const log = (line: string) => void lines.push(line)
+    const cluster = await SimCluster.start({ log, ...options, config })
+    await cluster.pass(2_000)
+    return new Stopped(cluster, lines)
+  }
+
+  /** As `chronik start` does on a signal. */
+  tell(...ids: readonly number[]): void {
+    for (const id of ids) void this.#stop(id)
+  }
+
+  async #stop(id: number): Promise<void> {
+    const node = this.cluster.node(id)
+    await node.leave()
+    await node.stop()
+    this.cluster.kill(id)
+    this.gone.push(id)
+  }
+
+  /** How long that took, in ms. */
+  until(...ids: readonly number[]): Promise<number> {
+    const all = () => ids.every((id) => this.gone.includes(id))
+    return this.cluster.until(`${ids.join()} have gone`, all, 2 * WAIT_MS)
+  }
+
+  async boot(id: number): Promise<void> {
+    await this.cluster.boot(id)
+    this.gone.splice(this.gone.indexOf(id), 1)
+  }
+
+  /** What the node said last that it waits for. */
+  waitsFor(id: number): string | undefined {
+    const line = this.#lines.findLast((text) => text.includes(`node-${id} WARN  controlled shutdown`))
+    return line?.match(/waitsFor="(.*?)"/)?.[1]
+  }
+}
+
+const ALL = [[1, 2, 3]]
+
+test('of three whole nodes one goes at once, one after the other; no produce fails, none waits long', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  await cluster.create('t', { partitions: 3 })
+  const client = cluster.client()
+  const producer = new Producer(client, { lingerMs: 1 })
+  const failed: unknown[] = []
+  let written = 0
+  let longestMs = 0
+  let producing = true
+  const produceEach = async (partition: number): Promise<void> => {
+    while (producing) {
+      const sinceMs = cluster.simulation.nowMs
+      const value = new Uint8Array(100)
+      await producer.send({ topic: 't', partition, key: null, value }).then(
+        () => (written += 1),
+        (error: unknown) => failed.push(error),
+      )
+      longestMs = Math.max(longestMs, cluster.simulation.nowMs - sinceMs)
+      await new Promise<void>((resolve) => cluster.simulation.after(50, resolve))
+    }
+  }
+  const done = Promise.all(Array.from({ length: 3 }, (_, partition) => produceEach(partition)))
+  for (const id of cluster.ids) {
+    stopped.tell(id)
+    assert.ok((await stopped.until(id)) < 1_000)
+    await stopped.boot(id)
+    const isInSync = () => cluster.node(id).readiness({ inSync: true }).ready
+    await cluster.until('it is in sync again', isInSync)
+  }
+  producing = false
+  await cluster.settle(done)
+  client.close()
+  assert.deepEqual(failed, [])
+  assert.ok(written > 100, `only ${written} written`)
+  assert.ok(longestMs < 1_000, `one took ${longestMs} ms`)
+})
+
+test('where another is down it stays and serves, until that is back and in sync', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  cluster.kill(1)
+  await cluster.until('another leads', () => (cluster.leaderOf('t') ?? 1) !== 1)
+  const leader = cluster.leaderOf('t')!
+  const told = 5 - leader
+  stopped.tell(told)
+  await cluster.pass(30_000)
+  assert.deepEqual(stopped.gone, [])
+  assert.equal(stopped.waitsFor(told), 'node 1 is down')
+  const client = await cluster.connect(leader)
+  for (let i = 0; i < 20; i++) {
+    const { errorCode } = await cluster.settle(produce(client, 't', batchOf(['x'.repeat(50_000)])))
+    assert.equal(errorCode, 0)
+  }
+  // The leader notices later than the others that it is back, and so what it lacks.
+  const { network } = cluster.simulation
+  const slow = { latencyMs: 100, bytesPerMs: 400 }
+  network.setLink(`node-${leader}`, 'node-1', slow)
+  network.setLink('node-1', `node-${leader}`, slow)
+  void cluster.begin(1)
+  await stopped.until(told)
+  assert.deepEqual(cluster.partition(leader, 't').isr, [1, leader])
+  assert.equal(stopped.waitsFor(told), 'node 1 is not in the ISR of t-0')
+})
+
+test('it stays no longer than it may', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  cluster.kill(3)
+  stopped.tell(1)
+  const ms = await stopped.until(1)
+  assert.ok(ms >= WAIT_MS && ms < WAIT_MS + 1_800, `${ms} ms`)
+})
+
+test('two that are told at the same moment go one after the other, the lower id first', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  stopped.tell(3, 2)
+  assert.ok((await stopped.until(2)) < 1_000)
+  await cluster.pass(10_000)
+  assert.deepEqual(stopped.gone, [2])
+  await stopped.boot(2)
+  await stopped.until(3)
+  assert.deepEqual(cluster.partition(1, 't').isr, [1, 2])
+})
+
+test('where all are told, at once or within seconds, nobody waits, also with one dead', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  const restart = async (): Promise<void> => {
+    stopped.gone.length = 0
+    const sinceMs = cluster.simulation.nowMs
+    await cluster.boot(1, 2, 3)
+    await cluster.until('it is led', () => cluster.leaderOf('t') !== undefined)
+    const client = await cluster.connect(cluster.leaderOf('t')!)
+    assert.equal((await cluster.settle(produce(client, 't', batchOf(['x'])))).errorCode, 0)
+    const ms = cluster.simulation.nowMs - sinceMs
+    assert.ok(ms < 2_000, `acknowledged ${ms} ms after the start`)
+    await cluster.pass(2_000)
+  }
+  await cluster.create('t', { assignments: ALL })
+  stopped.tell(...cluster.ids)
+  const together = await stopped.until(...cluster.ids)
+  await restart()
+  stopped.tell(2)
+  await cluster.pass(2_000)
+  stopped.tell(1)
+  await cluster.pass(2_000)
+  assert.deepEqual(stopped.gone, [2])
+  stopped.tell(3)
+  const later = await stopped.until(...cluster.ids)
+  await restart()
+  cluster.kill(2)
+  stopped.tell(3, 1)
+  const withOneDead = await stopped.until(3, 1)
+  assert.ok(together < 500, `${together} ms`)
+  for (const ms of [later, withOneDead]) assert.ok(ms < 4_000, `${ms} ms`)
+})
+
+test('of five nodes two may go, and a third waits for them; the last two of a lost majority are of no use', async () => {
+  const stopped = await Stopped.start({ nodes: 5 })
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: [[1, 2, 3, 4, 5]] })
+  stopped.tell(5, 4, 3)
+  assert.ok((await stopped.until(3, 4)) < 1_000)
+  await cluster.pass(10_000)
+  assert.deepEqual(stopped.gone.toSorted(), [3, 4])
+  assert.equal(stopped.waitsFor(5), 'node 3 is down; node 4 is down')
+  cluster.kill(1)
+  const ms = await stopped.until(5)
+  assert.ok(ms < 4_000, `${ms} ms`)
+})
+
+test('what nobody else could ever take over is not waited for', async () => {
+  const stopped = await Stopped.start({ nodes: 7 })
+  const { cluster } = stopped
+  await cluster.create('alone', { assignments: [[1], [2]] })
+  await cluster.create('pair', { assignments: [[1, 7]] })
+  await cluster.create('lost', { assignments: [[1, 6, 7]] })
+  for (const id of [6, 7]) cluster.kill(id)
+  await cluster.settle(cluster.node(1).admin.drain(1))
+  await cluster.pass(3_000)
+  stopped.tell(1)
+  const ms = await stopped.until(1)
+  assert.ok(ms < 4_000, `${ms} ms`)
+})
+
+test('a node by itself goes at once, and so does one that its program stops', async () => {
+  const alone = await Stopped.start({ nodes: 1 })
+  alone.tell(1)
+  assert.ok((await alone.until(1)) < 100)
+  const { cluster } = await Stopped.start()
+  cluster.kill(1)
+  const left = cluster.node(3).leave()
+  await cluster.pass(3_000)
+  await cluster.settle(Promise.all([cluster.node(2).stop(), cluster.node(3).stop(), left]), 3_000)
+})
+
+test('one that has handed over leads again where the next leader dies, and the third node lacks records', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  await cluster.create('t', { assignments: ALL })
+  await cluster.until('node 1 leads', () => cluster.leaderOf('t') === 1)
+  const { network } = cluster.simulation
+  for (const other of ['node-1', 'node-2']) network.setLink(other, 'node-3', { latencyMs: 30 })
+  const clients = [await cluster.connect(1), await cluster.connect(2)]
+  let isWriting = true
+  const write = (): void => {
+    if (!isWriting) return
+    // What becomes of these records is not asked: they keep node 3 behind.
+    for (const client of clients) void produce(client, 't', batchOf(['x'])).catch(() => undefined)
+    cluster.simulation.after(2, write)
+  }
+  write()
+  await cluster.pass(100)
+  stopped.tell(1)
+  await cluster.until('node 2 leads', () => cluster.partition(2, 't').leader === 2)
+  await cluster.pass(5)
+  cluster.kill(2)
+  isWriting = false
+  await cluster.until('node 1 leads again', () => cluster.leaderOf('t') === 1, 5_000)
+  assert.deepEqual(stopped.gone, [])
+  await cluster.boot(2)
+  await stopped.until(1)
+  assert.notEqual(cluster.leaderOf('t'), undefined)
+})
+
+test('one whose process stood still, while it seemed to be alone, does not take that time for proof', async () => {
+  const stopped = await Stopped.start()
+  const { cluster } = stopped
+  const { network } = cluster.simulation
+  await cluster.create('t', { assignments: ALL })
+  cluster.kill(3)
+  await cluster.pass(1_000)
+  stopped.tell(1)
+  await cluster.pass(1_000)
+  network.block('node-1', 'node-2')
+  network.block('node-2', 'node-1')
+  await cluster.until('node 2 seems to be down', () => cluster.node(1).admin.view().nodes[1]?.up === false)
+  await cluster.pass(600)
+  cluster.host(1).pause()
+  network.unblock('node-1', 'node-2')
+  network.unblock('node-2', 'node-1')
+  await cluster.pass(10_000)
+  cluster.host(1).resume()
+  await cluster.pass(5_000)
+  assert.deepEqual(stopped.gone, [])
+  assert.equal(stopped.waitsFor(1), 'node 3 is down')
+})

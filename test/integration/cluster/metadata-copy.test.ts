@@ -1,0 +1,41 @@
+// All metadata over HTTP, for a backup: as of one moment, and what is secret for those alone who have shown who they are.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
+import { asOffset } from '../../../src/base/brand.ts'
+import { createTopic } from '../../../src/client/admin/topics.ts'
+import { setPassword } from '../../../src/client/admin/users.ts'
+import { Cluster } from '../../../src/client/cluster.ts'
+import { decodeMetadataSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
+import type { MetadataState } from '../../../src/controller/metadata/metadata-state.ts'
+import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+
+const stateIn = (text: string | null | undefined): MetadataState =>
+  decodeMetadataSnapshot(Buffer.from(text ?? '', 'base64'), asOffset(0))
+
+test('the metadata is told whole, again once it has changed, and secrets to who has logged in', async (t) => {
+  const node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 } })
+  t.after(() => node.stop())
+  const [host = '', port] = node.bootstrap.split(':')
+  const client = new Cluster(nodeEnv(), { bootstrap: [{ host, port: Number(port) }] })
+  t.after(() => client.close())
+  await createTopic(client, { name: 'orders', partitions: 2 })
+  await setPassword(client, 'alice', 'a-password')
+
+  const anybody = new ApiCaller(node.http)
+  const told = await anybody.call('metadataCopy')
+  assert.equal(told.secrets, undefined)
+  const open = stateIn(told.metadata)
+  assert.deepEqual([open.topics.get('orders')?.partitions.length, open.users.size], [2, 0])
+  const again = await anybody.call('metadataCopy', { query: { after: told.offset } })
+  assert.deepEqual([again.metadata, again.offset], [null, told.offset])
+
+  const secrets = { query: { secrets: true } }
+  assert.equal((await anybody.refused('metadataCopy', secrets)).code, 'UNAUTHORIZED')
+  const authorization = `Basic ${Buffer.from('alice:a-password').toString('base64')}`
+  const alice = new ApiCaller(node.http, { authorization })
+  const all = await alice.call('metadataCopy', secrets)
+  assert.deepEqual([...stateIn(all.secrets).users.keys()], ['alice'])
+})

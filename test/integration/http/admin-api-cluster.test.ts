@@ -1,0 +1,140 @@
+// The admin API of three real nodes: any of them answers for all, also while one is gone; and who watches is told.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
+import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
+import type { Asker, Authorizer } from '../../../src/security/authorizer.ts'
+import { principalText } from '../../../src/security/principal.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+
+const IDS = [1, 2, 3]
+const nodes = new Map<number, Chronik>()
+
+/** Who asked the brokers for anything. */
+const askers = new Set<string>()
+const note = ({ principal, listener }: Asker): boolean => {
+  if (listener !== 'HTTP') askers.add(principalText(principal))
+  return true
+}
+const authorizer: Authorizer = { allows: note, allowsAny: note }
+
+before(async () => {
+  const base = await freePorts(3)
+  const peers = IDS.map((id) => ({ nodeId: id, host: '127.0.0.1', port: base + id - 1 }))
+  await Promise.all(
+    IDS.map(async (id) => {
+      const node = await Chronik.start({
+        nodeId: id,
+        authorizer,
+        http: { host: '127.0.0.1', port: 0 },
+        cluster: { raft: peers[id - 1]!, peers },
+        config: {
+          'offsets.topic.num.partitions': '6',
+          'group.initial.rebalance.delay.ms': '0',
+          'leader.imbalance.check.interval.seconds': '1',
+        },
+      })
+      nodes.set(id, node)
+    }),
+  )
+})
+after(() => Promise.all([...nodes.values()].map((node) => node.stop())))
+
+const at = (id: number): ApiCaller => new ApiCaller(nodes.get(id)?.http)
+
+async function until<T>(what: string, probe: () => Promise<T | undefined>): Promise<T> {
+  for (let tries = 0; tries < 100; tries++) {
+    const found = await probe()
+    if (found !== undefined) return found
+    await new Promise((resolve) => setTimeout(resolve, 100))
+  }
+  assert.fail(`not within ten seconds: ${what}`)
+}
+
+test('any node answers for the cluster, and does so while another is gone', async () => {
+  await at(1).call('createTopic', { body: { name: 'spread', partitions: 6 } })
+  const params = { name: 'spread' }
+  // On a busy machine another replica may win first; then leaderships return to the preferred ones.
+  await until('each node leads two partitions', async () => {
+    const { partitionsDetail } = await at(1).call('topic', { params })
+    const leaders = partitionsDetail.map(({ leader }) => leader).toSorted()
+    return leaders.join() === '1,1,2,2,3,3' ? true : undefined
+  })
+  for (let i = 0; i < 12; i++) {
+    await at(2).call('produce', { params, body: { partition: i % 6, value: `${i}` } })
+  }
+  await at(3).call('resetOffsets', { params: { id: 'g' }, body: { topic: 'spread', to: 'earliest' } })
+  for (const id of IDS) {
+    const topic = await at(id).call('topic', { params })
+    assert.deepEqual([topic.records, topic.offline, topic.underReplicated], [12, 0, 0])
+    assert.equal(new Set(topic.partitionsDetail.map(({ leader }) => leader)).size, 3)
+    const { records } = await at(id).call('records', { params, query: { offset: 0 } })
+    assert.equal(records.length, 12)
+    const { groups } = await at(id).call('groups')
+    assert.deepEqual([groups[0]?.id, groups[0]?.lag], ['g', 12])
+    const { nodes: stats } = await at(id).call('stats')
+    assert.deepEqual(
+      stats.map((one) => one.up && one.leaders > 0),
+      [true, true, true],
+    )
+    const { configs } = await at(id).call('configs', { query: { node: 2 } })
+    assert.equal(configs.find(({ name }) => name === 'node.id')?.value, '2')
+  }
+  const stream = await readStream(1)
+  const gone = nodes.get(3)!
+  nodes.delete(3)
+  await gone.stop()
+  for (const id of [1, 2]) {
+    await until('it is seen to be down', async () => {
+      const { nodes: stats } = await at(id).call('stats')
+      return stats.map(({ up }) => up).join() === 'true,true,false' ? true : undefined
+    })
+    await until('everything is led', async () => {
+      const topic = await at(id).call('topic', { params })
+      return topic.offline === 0 && topic.records === 12 ? topic : undefined
+    })
+    const { records } = await at(id).call('records', { params, query: { offset: 0 } })
+    assert.equal(records.length, 12)
+  }
+  const kinds = await until('it is on the timeline', async () => {
+    const { events } = await at(2).call('events')
+    const seen = new Set(events.map(({ kind }) => kind))
+    return ['node', 'topic', 'isr', 'leader-change', 'election'].every((kind) => seen.has(kind as never))
+      ? seen
+      : undefined
+  })
+  assert.ok(kinds.has('node'))
+  await until('the stream has told', async () =>
+    ['event: cluster', 'event: stats', 'event: event', 'node is down'].every((part) => stream.text().includes(part))
+      ? true
+      : undefined,
+  )
+  await stream.close()
+})
+
+async function readStream(id: number): Promise<{ text: () => string; close: () => Promise<void> }> {
+  const { host, port } = nodes.get(id)!.http!
+  const response = await fetch(`http://${host}:${port}/api/v1/stream`)
+  assert.equal(response.headers.get('content-type'), 'text/event-stream')
+  let text = ''
+  const reader = response.body!.getReader()
+  const reading = (async () => {
+    for (;;) {
+      const { done, value } = await reader.read()
+      if (done) return
+      text += Buffer.from(value).toString()
+    }
+  })()
+  return {
+    text: () => text,
+    close: async () => {
+      await reader.cancel()
+      await reading
+    },
+  }
+}
+
+test('what the API asks of any node, it asks as a node: listeners may demand logins', () => {
+  assert.deepEqual([...askers].toSorted(), ['Node:1', 'Node:2', 'Node:3'])
+})

@@ -1,0 +1,142 @@
+// No request of the HTTP API keeps the event loop to itself, whatever it asks: a node that answers one goes on with its clients. What is
+// done in one turn is counted, in calls of the node's own functions, which no busy machine changes.
+
+import assert from 'node:assert/strict'
+import { type Profiler, Session } from 'node:inspector'
+import { after, before, test } from 'node:test'
+import type { OperationName } from '../../../src/admin/api/operations.ts'
+import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
+import { Cluster } from '../../../src/client/cluster.ts'
+import { Coordinator } from '../../../src/client/coordinator.ts'
+import { commitOffsets, NO_MEMBER } from '../../../src/client/consumer/group-offsets.ts'
+import { STEPS_PER_TURN } from '../../../src/env/turns.ts'
+import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+
+const PARTITIONS = 1_500
+
+let node: Chronik
+let api: ApiCaller
+
+before(async () => {
+  node = await Chronik.start({ http: { host: '127.0.0.1', port: 0 }, config: { 'offsets.topic.num.partitions': '1' } })
+  api = new ApiCaller(node.http)
+  await api.call('createTopic', { body: { name: 'wide', partitions: PARTITIONS } })
+  const [host = '', port] = node.bootstrap.split(':')
+  const cluster = new Cluster(nodeEnv({ log: { level: 'warn' } }), { bootstrap: [{ host, port: Number(port) }] })
+  const offsets = Array.from({ length: PARTITIONS }, (_, partition) => ({ topic: 'wide', partition, offset: 0 }))
+  for (const id of ['a', 'b', 'c']) await commitOffsets(new Coordinator(cluster, id), id, offsets, NO_MEMBER, 30_000)
+  cluster.close()
+})
+after(() => node.stop())
+
+interface Turn {
+  readonly calls: number
+  /** Who was called most. */
+  readonly most: string
+}
+
+/** The turn of the event loop in which the most functions of this project were called. */
+async function longestTurn(act: () => Promise<unknown>): Promise<Turn> {
+  const session = new Session()
+  session.connect()
+  session.post('Profiler.enable')
+  session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false })
+  let longest: Turn = { calls: 0, most: '' }
+  let ended = false
+  // In this thread, the answer comes before `post` returns, and tells of what was called since the last one.
+  const look = (): void => {
+    if (ended) return
+    session.post('Profiler.takePreciseCoverage', (_, { result }) => {
+      const turn = turnOf(result)
+      if (turn.calls > longest.calls) longest = turn
+    })
+    setImmediate(look)
+  }
+  session.post('Profiler.takePreciseCoverage')
+  setImmediate(look)
+  try {
+    await act()
+  } finally {
+    ended = true
+    session.disconnect()
+  }
+  return longest
+}
+
+function turnOf(scripts: readonly Profiler.ScriptCoverage[]): Turn {
+  const counts = scripts
+    .filter(({ url }) => url.includes('/src/'))
+    .flatMap(({ url, functions }) =>
+      functions.map(({ functionName, ranges }) => ({
+        name: `${functionName} of ${url.replace(/.*\/src\//, '')}`,
+        count: ranges[0]?.count ?? 0,
+      })),
+    )
+    .toSorted((a, b) => b.count - a.count)
+  return {
+    calls: counts.reduce((sum, { count }) => sum + count, 0),
+    most: counts
+      .slice(0, 5)
+      .map(({ name, count }) => `${count} × ${name}`)
+      .join(', '),
+  }
+}
+
+const params = { name: 'wide' }
+const REQUESTS: readonly (readonly [OperationName, Parameters<ApiCaller['call']>[1]])[] = [
+  ['cluster', { query: { partitions: true, limit: 1000 } }],
+  ['topics', {}],
+  ['topic', { params }],
+  ['records', { params }],
+  ['records', { params, query: { time: '2026-01-01', until: '2026-02-01' } }],
+  ['groups', {}],
+  ['group', { params: { id: 'a' } }],
+  ['produce', { params, body: { value: 'v' } }],
+  ['resetOffsets', { params: { id: 'a' }, body: { topic: 'wide', to: 'latest', dryRun: true } }],
+]
+
+/** Up to four questions to the leaders are prepared at the same time. */
+const DESCRIBED_MAX = 4 * (STEPS_PER_TURN + 1)
+
+test('no turn describes more partitions than its share, and none is described for each other one', async (t) => {
+  const { admin } = node
+  const describe = admin.eachPartition.bind(admin)
+  let inTurn = 0
+  let most = 0
+  let all = 0
+  admin.eachPartition = function* (topic, from) {
+    for (const view of describe(topic, from)) {
+      most = Math.max(most, ++inTurn)
+      all++
+      yield view
+    }
+  }
+  let ended = false
+  const next = (): void => {
+    inTurn = 0
+    if (!ended) setImmediate(next)
+  }
+  next()
+  t.after(() => {
+    ended = true
+    admin.eachPartition = describe
+  })
+  for (const [name, asked] of REQUESTS) {
+    most = 0
+    all = 0
+    await api.call(name, asked)
+    assert.ok(most <= DESCRIBED_MAX, `${name}: ${most} partitions were described in one turn`)
+    assert.ok(all <= 8 * PARTITIONS, `${name}: partitions were described ${all} times`)
+  }
+})
+
+/** Some 70 for each partition of which the protocol answers in one piece; were each held against each other, it would be millions. */
+const CALLS_MAX = 100 * PARTITIONS
+
+test('no turn is long, whoever works in it', async () => {
+  for (const [name, asked] of REQUESTS.filter(([one]) => one === 'records' || one === 'groups')) {
+    const { calls, most } = await longestTurn(() => api.call(name, asked))
+    assert.ok(calls <= CALLS_MAX, `${name}: ${calls} calls in one turn: ${most}`)
+  }
+})

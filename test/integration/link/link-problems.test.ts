@@ -1,0 +1,74 @@
+// What a link can't copy is named in the destination, and holds back nothing else. `verify/sim/link/partial-failures.ts` has more cases.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { deleteTopic } from '../../../src/client/admin/topics.ts'
+import { describeLinks } from '../../../src/link/link-state.ts'
+import { failover } from '../../../src/link/promotion.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import { listGroups } from '../../../src/protocol/messages/list-groups.ts'
+import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
+import {
+  commitAt,
+  committedAt,
+  LinkedClusters,
+  rewriteResponses,
+  writeBatch,
+} from '../../../src/server/testing/linked.ts'
+
+const A = { topic: 'a', partition: 0 }
+
+test('unreadable groups and a taken topic name are reported, also by a failover without the link', async () => {
+  const pair = await LinkedClusters.start()
+  const { source, from, to, settle } = pair
+  for (const topic of ['a', 'taken']) await source.create(topic)
+  await pair.destination.create('taken')
+  await settle(writeBatch(from, A, ['x', 'y']))
+  for (const group of ['bad', 'good']) await settle(commitAt(from, group, A, 2))
+  const options = pair.process()
+  let isListed = true
+  rewriteResponses(options.source, offsetFetch, (response) => ({
+    ...response,
+    groups: response.groups.map((one) =>
+      one.groupId === 'bad' ? { ...one, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR } : one,
+    ),
+  }))
+  rewriteResponses(options.source, listGroups, (response) =>
+    isListed ? response : { ...response, errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS },
+  )
+  const { run } = pair.link(options)
+  await source.pass(6_000)
+  assert.equal(await settle(committedAt(to, 'good', A)), 2)
+  assert.deepEqual(await pair.problems(), ['error topic taken', 'error group bad'])
+
+  isListed = false
+  await source.pass(3_000)
+  run.stop()
+  await source.pass(60_000)
+  assert.deepEqual(await pair.problems(), ['error topic taken', 'error group', 'error group bad good'])
+  const { problems } = await settle(failover(pair.process()))
+  assert.match(problems[1]!.message, /^stale since 20.*COORDINATOR_LOAD_IN_PROGRESS/)
+  assert.deepEqual(await pair.problems(), [])
+})
+
+test('after a failover the link creates no topic, unless it is started with other topics', async () => {
+  const pair = await LinkedClusters.start()
+  const { source, to, settle } = pair
+  const linked = async (): Promise<string[]> => (await settle(describeLinks(to))).map(({ name }) => name)
+  await source.create('a')
+  const { run } = pair.link()
+  await source.pass(3_000)
+  source.kill(1)
+  await settle(failover(pair.process()))
+  await source.boot(1)
+  await source.create('stray')
+  await pair.linkFor(3_000)
+  assert.deepEqual([await linked(), run.progress.isComplete], [['a'], true])
+
+  const { host } = pair.link({ selection: 'wider' })
+  await source.pass(3_000)
+  host.kill()
+  await settle(deleteTopic(to, 'a'))
+  await source.pass(3_000)
+  assert.deepEqual(await linked(), ['stray'])
+})

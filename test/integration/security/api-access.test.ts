@@ -1,0 +1,146 @@
+// The HTTP API asks the authorizer for what its operations state, and answers those who may not. What the node itself asks of the
+// broker for an answer, it asks as a node.
+
+import assert from 'node:assert/strict'
+import { after, before, test } from 'node:test'
+import type { Operation } from '../../../src/admin/api/operation.ts'
+import { type OperationName, operations } from '../../../src/admin/api/operations.ts'
+import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
+import type { Asker, Authorizer } from '../../../src/security/authorizer.ts'
+import { type AclOperation, AclResource, type NeedsOfEach } from '../../../src/security/rights.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+
+/** Lets nodes do everything, and others what a test says. */
+class Guard implements Authorizer {
+  readonly asked = new Set<string>()
+  readonly principals = new Set<string>()
+  may: (resource: AclResource, name: string) => boolean = () => true
+
+  allows(asker: Asker, operation: AclOperation, resource: AclResource, name: string): boolean {
+    this.principals.add(`${asker.principal.type} at ${asker.listener}`)
+    if (asker.principal.type === 'Node') return true
+    this.asked.add(`${resource}:${operation}`)
+    return this.may(resource, name)
+  }
+
+  allowsAny(asker: Asker, operation: AclOperation, resource: AclResource): boolean {
+    return this.allows(asker, operation, resource, '')
+  }
+}
+
+const authorizer = new Guard()
+let node: Chronik
+let api: ApiCaller
+
+before(async () => {
+  node = await Chronik.start({
+    authorizer,
+    http: { host: '127.0.0.1', port: 0 },
+    config: { 'offsets.topic.num.partitions': '1' },
+  })
+  api = new ApiCaller(node.http)
+  for (const name of ['open', 'hidden']) await api.call('createTopic', { body: { name } })
+  await api.call('produce', { params: { name: 'open' }, body: { value: 'v' } })
+  const reset = { topic: 'open', to: 'latest' }
+  for (const id of ['mine', 'theirs']) await api.call('resetOffsets', { params: { id }, body: reset })
+})
+after(() => node.stop())
+
+const REFUSALS: Readonly<Record<number, string>> = {
+  [AclResource.topic]: 'TOPIC_AUTHORIZATION_FAILED',
+  [AclResource.group]: 'GROUP_AUTHORIZATION_FAILED',
+  [AclResource.transactionalId]: 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+  [AclResource.cluster]: 'CLUSTER_AUTHORIZATION_FAILED',
+}
+
+/** Of the requests below; the others are sent an empty one, since authorization comes before validation. */
+const BODIES: Partial<Record<OperationName, object>> = {
+  transferLeader: { topic: 'open', partition: 0 },
+  drain: { node: 1 },
+  upgrade: {},
+  reassign: { topic: 'open', partition: 0, replicas: [1] },
+  removeNode: { node: 1 },
+  checkTiers: {},
+  claimTiers: {},
+  acceptLoss: { dryRun: true },
+  addPartitions: { total: 2 },
+  deleteRecords: { partition: 0, before: 0 },
+  produce: { value: 'v' },
+  resetOffsets: { topic: 'open', to: 'latest' },
+  changeTopicConfigs: { set: { 'retention.ms': '1' } },
+  changeConfigs: { set: { 'num.partitions': '1' } },
+}
+
+test('who may do nothing is refused each operation that takes a right on something', async () => {
+  authorizer.may = () => false
+  const params = { name: 'none', id: 'none', transactionalId: 'none' }
+  for (const [name, { needs, body: schema }] of Object.entries<Operation>(operations)) {
+    if (needs === 'nothing' || ('each' in needs && !('named' in needs))) continue
+    authorizer.asked.clear()
+    const body = BODIES[name as OperationName] ?? (schema === undefined ? undefined : {})
+    const refused = await api.refused(name as OperationName, { params, body })
+    const [resource, operation] =
+      'request' in needs
+        ? [AclResource.cluster, needs.request]
+        : 'topic' in needs.named
+          ? [AclResource.topic, needs.named.topic]
+          : 'group' in needs.named
+            ? [AclResource.group, needs.named.group]
+            : [AclResource.transactionalId, needs.named.transactionalId]
+    assert.deepEqual([refused.status, refused.code], [403, REFUSALS[resource]], name)
+    assert.deepEqual([...authorizer.asked], [`${resource}:${operation}`], name)
+  }
+})
+
+test('lists and details show what the caller may know, and the rest is asked for as stated', async () => {
+  const asks = async (name: OperationName, call: () => Promise<unknown>): Promise<void> => {
+    const { needs }: Operation = operations[name]
+    assert.ok(needs !== 'nothing' && 'each' in needs)
+    authorizer.asked.clear()
+    await call()
+    const each: NeedsOfEach = needs.each ?? {}
+    for (const [resource, wanted] of Object.entries(each)) {
+      for (const operation of wanted) {
+        const right = `${AclResource[resource as keyof NeedsOfEach]}:${operation}`
+        assert.ok(authorizer.asked.has(right), `${name} does not ask for ${right}`)
+      }
+    }
+  }
+  authorizer.may = (_, name) => name === 'open' || name === 'mine'
+  await asks('topics', async () => {
+    const { topics, total } = await api.call('topics')
+    assert.deepEqual([topics.map(({ name }) => name), total], [['open'], 1])
+  })
+  await asks('groups', async () => {
+    const { groups } = await api.call('groups')
+    assert.deepEqual(
+      groups.map(({ id }) => id),
+      ['mine'],
+    )
+    // Else it would show which groups read the topic, and whether there is one.
+    const refused = await api.refused('groups', { query: { topic: 'hidden' } })
+    assert.equal(refused.code, 'TOPIC_AUTHORIZATION_FAILED')
+  })
+  await asks('topic', () => api.call('topic', { params: { name: 'open' } }))
+  await asks('createTopic', async () => {
+    const refused = await api.refused('createTopic', { body: { name: 'new' } })
+    assert.equal(refused.code, 'TOPIC_AUTHORIZATION_FAILED')
+    assert.match(refused.message, /the ACL operation create is required/)
+  })
+  await asks('resetOffsets', async () => {
+    const body = { topic: 'hidden', to: 'latest' }
+    const refused = await api.refused('resetOffsets', { params: { id: 'mine' }, body })
+    assert.equal(refused.code, 'TOPIC_AUTHORIZATION_FAILED')
+  })
+  authorizer.may = (_, name) => name === 'mine'
+  await asks('group', async () => {
+    const { offsets } = await api.call('group', { params: { id: 'mine' } })
+    assert.deepEqual(offsets, [])
+  })
+})
+
+test('what the API asks of the broker comes from the node, not from a stranger', async () => {
+  authorizer.may = () => true
+  await api.call('records', { params: { name: 'open' } })
+  assert.deepEqual([...authorizer.principals].toSorted(), ['Node at PLAINTEXT', 'User at HTTP'])
+})

@@ -1,0 +1,183 @@
+// The HTTP API of a node that encrypts and asks for logins: the same users and rights as over the Kafka protocol.
+
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import type { IncomingMessage } from 'node:http'
+import { get } from 'node:https'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { after, before, test } from 'node:test'
+import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
+import { addAccessRules, removeAccessRules } from '../../../src/client/admin/acls.ts'
+import { setPassword } from '../../../src/client/admin/users.ts'
+import { Cluster } from '../../../src/client/cluster.ts'
+import { NodeClock, NodeRandom, NodeTimers } from '../../../src/env/node/node-clock.ts'
+import { callHttp, type HttpAnswer, type HttpCall } from '../../../src/env/node/http-client.ts'
+import { createLogger } from '../../../src/env/node/logger.ts'
+import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { NodeNetwork } from '../../../src/env/node/node-network.ts'
+import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
+import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
+import { type AccessRule, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+
+const authority = new TestAuthority('authority')
+const tls = { authorities: authority.certificate }
+const basic = (user: string, password: string) => ({
+  authorization: `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`,
+})
+const admin = basic('admin', 'first')
+const alice = basic('alice', 'a')
+const rule = { principal: 'User:alice', host: '*', permission: Permission.allow, patternType: PatternType.literal }
+const READS_MINE: AccessRule = {
+  ...rule,
+  resourceType: AclResource.topic,
+  resourceName: 'mine',
+  operation: AclOperation.read,
+}
+const SEES_CLUSTER: AccessRule = {
+  ...rule,
+  resourceType: AclResource.cluster,
+  resourceName: CLUSTER_NAME,
+  operation: AclOperation.describe,
+}
+const logged: string[] = []
+let directory: string
+let node: Chronik
+
+before(async () => {
+  directory = await mkdtemp(path.join(tmpdir(), 'chronik-http-'))
+  const { certificates, key } = authority.identity('node', ['kafka.example'])
+  const [store, trust] = ['node.pem', 'authority.pem'].map((name) => path.join(directory, name))
+  await writeFile(store!, Buffer.concat([certificates, key]))
+  await writeFile(trust!, authority.certificate)
+  node = await Chronik.start({
+    env: { ...nodeEnv(), log: createLogger({ write: (line) => void logged.push(line) }) },
+    listeners: [{ name: 'SASL_SSL', securityProtocol: 'SASL_SSL', host: '127.0.0.1', port: 0 }],
+    http: { host: '127.0.0.1', port: 0 },
+    httpEncryption: 'required',
+    httpMetrics: 'rights',
+    firstUser: { name: 'admin', password: 'first' },
+    config: {
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:admin;User:CN=operator',
+      'ssl.keystore.location': store!,
+      'ssl.truststore.location': trust!,
+      'listener.name.http.ssl.client.auth': 'requested',
+      'connection.failed.authentication.delay.ms': '1',
+    },
+  })
+  await asAdmin(async (cluster) => {
+    await setPassword(cluster, 'alice', 'a')
+    await addAccessRules(cluster, [READS_MINE, SEES_CLUSTER])
+  })
+})
+after(async () => {
+  await node.stop()
+  await rm(directory, { recursive: true })
+})
+
+async function asAdmin(act: (cluster: Cluster) => Promise<void>): Promise<void> {
+  const env = { clock: new NodeClock(), random: new NodeRandom(), timers: new NodeTimers() }
+  const [listener] = node.listeners
+  const cluster = new Cluster(
+    { ...env, network: new NodeNetwork() },
+    {
+      bootstrap: [{ host: '127.0.0.1', port: listener!.advertisedPort }],
+      login: { mechanism: 'SCRAM-SHA-512', user: 'admin', password: 'first' },
+      tls,
+    },
+  )
+  await act(cluster).finally(() => cluster.close())
+}
+
+const ask = (url: string, headers = {}, more: Partial<HttpCall> = {}): Promise<HttpAnswer> =>
+  callHttp(node.http!, { method: 'GET', path: url, headers, tls, timeoutMs: 10_000, ...more })
+const as = (headers: Record<string, string>) => new ApiCaller(node.http, headers, tls)
+
+test('who has not logged in is told how, and still sees whether the node is there', async () => {
+  const refused = await as({}).refused('topics')
+  assert.deepEqual([refused.status, refused.code], [401, 'UNAUTHORIZED'])
+  assert.match(refused.message, /Authorization: Basic/)
+  assert.deepEqual(await as({}).call('session'), { principal: null, by: 'nothing', ways: ['password'] })
+  assert.equal((await ask('/readyz')).status, 200)
+  assert.equal((await ask('/metrics')).status, 401)
+  // In plain text there is no more than that.
+  assert.equal((await ask('/readyz', {}, { tls: undefined })).status, 200)
+  assert.equal((await ask('/api/v1/topics', admin, { tls: undefined })).status, 403)
+  assert.equal((await ask('/', {}, { tls: undefined })).status, 307)
+})
+
+test('a user sees and does what the rules allow, and the log names who did and who may not', async () => {
+  for (const name of ['mine', 'theirs']) await as(admin).call('createTopic', { body: { name } })
+  await as(admin).call('produce', { params: { name: 'mine' }, body: { value: 'v' } })
+  const { topics } = await as(alice).call('topics')
+  assert.deepEqual(
+    topics.map(({ name }) => name),
+    ['mine'],
+  )
+  assert.equal((await as(alice).call('records', { params: { name: 'mine' } })).records.length, 1)
+  for (const name of ['mine', 'theirs']) {
+    const refused = await as(alice).refused('deleteTopic', { params: { name } })
+    assert.deepEqual([refused.status, refused.code], [403, 'TOPIC_AUTHORIZATION_FAILED'])
+  }
+  assert.equal((await ask('/metrics', alice)).status, 200)
+  const lines = (text: string) => logged.filter((line) => line.includes(text))
+  assert.equal(lines('changed over HTTP').length, 2)
+  assert.match(lines('changed over HTTP')[0]!, /name=mine .*by=User:admin/)
+  assert.match(lines('authorization denied')[0]!, /principal=User:alice .*operation=delete/)
+  await as(admin).call('drain', { body: { node: 1, undo: true } })
+  assert.match(lines('changed over HTTP').at(-1)!, / target=1 .*by=User:admin/)
+})
+
+test('a certificate says who one is, and a superuser by it may do everything', async () => {
+  const identity = authority.identity('operator')
+  const operator = new ApiCaller(node.http, {}, { ...tls, identity })
+  const { principal, by } = await operator.call('session')
+  assert.deepEqual([principal, by], ['User:CN=operator', 'certificate'])
+  await operator.call('createTopic', { body: { name: 'new' } })
+})
+
+test('what is answered for long ends when its reader loses the right, or gets another password', async () => {
+  const ends = async (change: (cluster: Cluster) => Promise<void>): Promise<void> => {
+    const at = { host: '127.0.0.1', port: node.http!.port, path: '/api/v1/stream' }
+    const sent = get({ ...at, headers: alice, ca: Buffer.from(authority.certificate) })
+    const [answer] = (await once(sent, 'response')) as [IncomingMessage]
+    await once(answer, 'data')
+    await asAdmin(change)
+    let further = 0
+    answer.on('data', () => {
+      if (++further > 2) answer.destroy(new Error('it goes on'))
+    })
+    await once(answer, 'end')
+  }
+  await ends((cluster) => removeAccessRules(cluster, [SEES_CLUSTER]))
+  await asAdmin((cluster) => addAccessRules(cluster, [SEES_CLUSTER]))
+  await ends((cluster) => setPassword(cluster, 'alice', 'another'))
+  assert.equal((await as(alice).refused('topics')).status, 401)
+})
+
+test('the node answers under the names of its certificate, and under no other', async () => {
+  const statusAt = async (host: string): Promise<number | undefined> => {
+    const trust = { ca: Buffer.from(authority.certificate), servername: 'localhost' }
+    const request = get({ ...node.http, ...trust, path: '/api/v1/topics', headers: { ...admin, host } })
+    const [response] = (await once(request, 'response')) as [IncomingMessage]
+    request.destroy()
+    return response.statusCode
+  }
+  assert.deepEqual([await statusAt('kafka.example'), await statusAt('other.example')], [200, 403])
+})
+
+test('the creation of the first user is audited', () => {
+  const lines = logged.filter((line) => line.includes('by=Config:first.user.file'))
+  assert.equal(lines.length, 1)
+  assert.match(lines[0]!, /users=admin .*action=user.upsert .*via=node/)
+})
+
+test('a failed authentication is audited, with the name only of a user that exists', async () => {
+  for (const user of ['admin', 'sesame']) await as(basic(user, 'sesame')).refused('topics')
+  const lines = logged.filter((line) => line.includes('action=login'))
+  assert.match(lines.join(), /via=http .*user=admin/)
+  assert.doesNotMatch(lines.join(), /sesame/)
+})

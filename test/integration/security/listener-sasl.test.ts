@@ -1,0 +1,102 @@
+// Each SASL listener enforces its own settings, and a setting that no listener would enforce stops the start.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { describeBrokerConfigs, resolveBrokerConfigs } from '../../../src/base/config/resolve.ts'
+import { RawClient } from '../../../src/broker/testing/raw-client.ts'
+import { IdentityProvider } from '../../../src/env/node/testing/identity-provider.ts'
+import { Simulation } from '../../../src/env/sim/simulation.ts'
+import { listenerSaslConfigs } from '../../../src/base/config/listener-configs.ts'
+import { APIS } from '../../../src/protocol/apis.ts'
+import type { SecurityProtocol } from '../../../src/security/security-protocol.ts'
+import { Chronik } from '../../../src/server/chronik.ts'
+import { checkOptions } from '../../../src/server/options.ts'
+
+const listener = (name: string, securityProtocol: SecurityProtocol, port = 0) => ({
+  name,
+  securityProtocol,
+  host: 'node',
+  port,
+})
+
+test('two listeners have their own mechanisms, identity providers, audiences and session lifetimes', async () => {
+  const simulation = new Simulation(1)
+  const [staff, partners] = [new IdentityProvider(), new IdentityProvider()]
+  for (const [host, provider] of Object.entries({ staff, partners })) {
+    simulation.host(host).answerHttp(443, () => ({ status: 200, headers: {}, body: provider.published }))
+  }
+  const env = simulation.host('node').boot()
+  const starting = Chronik.start({
+    env,
+    dataDir: '/data',
+    listeners: [listener('IN', 'SASL_PLAINTEXT', 1), listener('OUT', 'SASL_PLAINTEXT', 2)],
+    config: {
+      'sasl.enabled.mechanisms': 'OAUTHBEARER,PLAIN',
+      'sasl.oauthbearer.jwks.endpoint.url': 'https://staff/keys',
+      'listener.name.out.sasl.enabled.mechanisms': 'OAUTHBEARER',
+      'listener.name.out.sasl.oauthbearer.jwks.endpoint.url': 'https://partners/keys',
+      'listener.name.out.sasl.oauthbearer.expected.audience': 'wiki',
+      'listener.name.out.oauthbearer.sasl.oauthbearer.expected.audience': 'kafka',
+      'listener.name.out.oauthbearer.connections.max.reauth.ms': '5000',
+    },
+  })
+  const node = await simulation.settle(starting)
+  const { network } = simulation.host('client').boot()
+  const attempt = async (port: number, provider: IdentityProvider, aud: string) => {
+    const client = await RawClient.connect(network, port, { host: 'node' })
+    const { mechanisms } = await client.send(APIS.SaslHandshake, 1, { mechanism: 'OAUTHBEARER' })
+    const token = provider.tokenFor('app', env.clock.nowMs() + 60_000, { claims: { aud } })
+    const authBytes = Buffer.from(`n,,\u0001auth=Bearer ${token}\u0001\u0001`)
+    const { errorCode, sessionLifetimeMs } = await client.send(APIS.SaslAuthenticate, 1, { authBytes })
+    return errorCode === 0 ? [mechanisms.join(), sessionLifetimeMs === 5_000] : 'refused'
+  }
+  const outcome = (...args: Parameters<typeof attempt>) => simulation.settle(attempt(...args))
+  assert.deepEqual(await outcome(1, staff, 'wiki'), ['OAUTHBEARER,PLAIN', false])
+  assert.deepEqual(await outcome(2, partners, 'kafka'), ['OAUTHBEARER', true])
+  assert.equal(await outcome(2, partners, 'wiki'), 'refused')
+  assert.equal(await outcome(2, staff, 'kafka'), 'refused')
+  assert.equal(await outcome(1, partners, 'kafka'), 'refused')
+  await simulation.settle(node.stop())
+})
+
+test("a listener with its own JWKS URL does not send the node's bearer token there", () => {
+  const tokenFile = 'chronik.sasl.oauthbearer.jwks.endpoint.token.file'
+  const staticBroker = new Map([
+    [tokenFile, '/token'],
+    ['listener.name.a.sasl.oauthbearer.jwks.endpoint.url', 'https://other/keys'],
+    ['listener.name.b.oauthbearer.sasl.oauthbearer.jwks.endpoint.url', 'https://other/keys'],
+  ])
+  const node = resolveBrokerConfigs({ staticBroker })
+  const of = (name: string) => listenerSaslConfigs(staticBroker, name, () => node)('OAUTHBEARER')
+  assert.deepEqual(
+    ['A', 'B', 'C'].map((name) => of(name)[tokenFile]),
+    ['', '', '/token'],
+  )
+})
+
+test('DescribeConfigs shows per-listener settings, without passwords', () => {
+  const staticBroker = new Map([
+    ['listener.name.a.sasl.enabled.mechanisms', 'PLAIN'],
+    ['listener.name.a.ssl.key.password', 'hunter2'],
+  ])
+  const described = describeBrokerConfigs({ staticBroker }, [...staticBroker.keys()])
+  assert.deepEqual(
+    described.map(({ value }) => value),
+    ['PLAIN', null],
+  )
+})
+
+test('a security setting that no listener would enforce stops the start', () => {
+  const check = (protocol: SecurityProtocol, config: Record<string, string>) => () =>
+    checkOptions({ listeners: [listener('A', protocol)], config })
+  const auth = 'listener.name.a.ssl.client.auth'
+  assert.throws(check('PLAINTEXT', { [auth]: 'required' }), /uses PLAINTEXT.*set A:SSL/)
+  assert.throws(check('SSL', { 'listener.name.a.sasl.enabled.mechanisms': 'PLAIN' }), /A:SASL_SSL/)
+  assert.throws(check('SSL', { 'listener.name.b.sasl.enabled.mechanisms': 'PLAIN' }), /no listener b/)
+  assert.throws(check('SSL', { 'listener.name.http.ssl.client.auth': 'required' }), /to requested/)
+  assert.throws(check('PLAINTEXT', { 'ssl.client.auth': 'required' }), /SSL listeners only/)
+  assert.throws(check('SASL_SSL', { 'ssl.client.auth': 'required' }), new RegExp(`set ${auth}`))
+  assert.throws(check('SSL', { 'allow.everyone.if.no.acl.found': 'false' }), /set authorizer/)
+  check('SASL_SSL', { 'ssl.client.auth': 'required', [auth]: 'required' })()
+  check('PLAINTEXT', { [auth]: 'none' })()
+})

@@ -1,0 +1,233 @@
+// Clients are held to their quotas, on every node, and nobody else notices. All times are simulated.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
+import { batchOf, fetchRequest, produceRequest, valuesIn } from '../../../src/broker/testing/requests.ts'
+import { APIS } from '../../../src/protocol/apis.ts'
+import { ErrorCode } from '../../../src/protocol/error-codes.ts'
+import type { QuotaEntity } from '../../../src/security/client-quota.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const RATE = 100_000
+const BATCH = batchOf(['x'.repeat(10_000)])
+
+async function setQuotas(
+  cluster: SimCluster,
+  entity: QuotaEntity,
+  values: Readonly<Record<string, number | null>>,
+): Promise<number | undefined> {
+  const client = await cluster.connect(cluster.up.at(-1)!)
+  const ops = Object.entries(values).map(([key, value]) => ({ key, value: value ?? 0, remove: value === null }))
+  const parts = Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))
+  const request = { entries: [{ entity: parts, ops }], validateOnly: false }
+  const { entries } = await cluster.settle(client.send(APIS.AlterClientQuotas, 1, request))
+  client.close()
+  return entries[0]?.errorCode
+}
+
+/** Sends the next as soon as the one before is answered, however long it is told to wait. */
+async function flood(client: RawClient, onBytes: (bytes: number) => void): Promise<void> {
+  for (;;) {
+    const { responses } = await client.send(APIS.Produce, 9, produceRequest('t', BATCH))
+    assert.equal(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
+    onBytes(BATCH.length)
+  }
+}
+
+/** Bytes a second, in each of so many spans of ten seconds. */
+async function ratesIn(cluster: SimCluster, spans: number, bytes: () => number): Promise<number[]> {
+  const rates: number[] = []
+  while (rates.length < spans) {
+    const before = bytes()
+    await cluster.pass(10_000)
+    rates.push((bytes() - before) / 10)
+  }
+  return rates
+}
+
+function assertNear(rates: readonly number[], rate: number): void {
+  for (const one of rates) assert.ok(Math.abs(one / rate - 1) < 0.03, `${rates.join(', ')}`)
+}
+
+test('producers that share a quota are held to it, whatever they do with what they are told', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.create('t')
+  await setQuotas(cluster, { 'client-id': 'loud' }, { producer_byte_rate: RATE })
+  let bytes = 0
+  for (const _ of [1, 2, 3]) {
+    const client = await cluster.connect(1, 'loud')
+    flood(client, (more) => (bytes += more)).catch(() => undefined)
+  }
+  const [first = 0, ...others] = await ratesIn(cluster, 4, () => bytes)
+  assert.ok(first < RATE * 2.1, `ten seconds' worth at once, and not ${first}`)
+  assertNear(others, RATE)
+  // It holds from the next request on.
+  await setQuotas(cluster, { 'client-id': 'loud' }, { producer_byte_rate: 2 * RATE })
+  await cluster.pass(1_000)
+  assertNear(await ratesIn(cluster, 2, () => bytes), 2 * RATE)
+  const quota = { quota: 'producer_byte_rate', user: '', client_id: 'loud' }
+  const { metrics } = cluster.node(1)
+  assert.ok(metrics.sum('chronik_quota_throttled_seconds_total', quota) > 50)
+  assert.ok(metrics.sum('chronik_quota_throttled_connections') > 0)
+})
+
+test('a consumer is held to its quota, gets every record once, and a batch that is larger than any burst', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await cluster.create('t')
+  const producer = await cluster.connect(1)
+  const huge = batchOf(['y'.repeat(900_000)])
+  for (const batch of [...Array.from({ length: 60 }, () => BATCH), huge, BATCH]) {
+    await cluster.settle(producer.send(APIS.Produce, 9, produceRequest('t', batch)))
+  }
+  await setQuotas(cluster, { user: null }, { consumer_byte_rate: 20_000 })
+  const client = await cluster.connect(1, 'slow')
+  const got: { readonly atMs: number; readonly bytes: number }[] = []
+  let offset = 0
+  const consume = async (): Promise<void> => {
+    while (offset < 62) {
+      const asked = fetchRequest('t', offset, { maxBytes: 50_000 })
+      const { throttleTimeMs, responses } = await client.send(APIS.Fetch, 11, asked)
+      const records = responses[0]?.partitions[0]?.records ?? null
+      const count = valuesIn(records).length
+      assert.ok(count > 0 || throttleTimeMs > 0, 'an answer without records and without a reason')
+      if (count > 0) got.push({ atMs: cluster.simulation.nowMs, bytes: records!.length })
+      offset += count
+    }
+  }
+  await cluster.settle(consume(), 200_000)
+  const allBytes = got.reduce((sum, { bytes }) => sum + bytes, 0)
+  assert.equal(allBytes, 61 * BATCH.length + huge.length)
+  const tookSeconds = (got.at(-1)!.atMs - got[0]!.atMs) / 1000
+  // Ten seconds' worth come at once.
+  assertNear([(allBytes - 200_000) / tookSeconds], 20_000)
+})
+
+test('who must wait is told so at once, is not heard until then, and is neither idle nor in the way', async () => {
+  const cluster = await SimCluster.start({ nodes: 1, config: { 'connections.max.idle.ms': '5000' } })
+  await cluster.create('t')
+  await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': null }, { producer_byte_rate: 500 })
+  await setQuotas(cluster, { user: 'ANONYMOUS', 'client-id': 'free' }, { producer_byte_rate: 1e9 })
+  const client = await cluster.connect(1)
+  const answer = await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)), 100)
+  // Of 10 KB, 5 are ten seconds' worth.
+  assert.ok(Math.abs(answer.throttleTimeMs - 10_000) < 1_000, `${answer.throttleTimeMs}`)
+  const sinceMs = cluster.simulation.nowMs
+  const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
+  const next = client.send(APIS.ApiVersions, 0, versions)
+  const free = await cluster.connect(1, 'free')
+  const other = await cluster.settle(free.send(APIS.Produce, 9, produceRequest('t', BATCH)), 100)
+  assert.equal(other.throttleTimeMs, 0)
+  assert.equal((await cluster.settle(next, 12_000)).errorCode, ErrorCode.NONE)
+  const waitedMs = cluster.simulation.nowMs - sinceMs
+  assert.ok(Math.abs(waitedMs - answer.throttleTimeMs) < 100, `${waitedMs}`)
+  // A node that stops waits for nobody who has to wait.
+  await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)), 100)
+  const stoppingMs = cluster.simulation.nowMs
+  await cluster.stop(1)
+  assert.ok(cluster.simulation.nowMs - stoppingMs < 1_000)
+})
+
+test('who must wait keeps no room from others, whatever it has sent ahead', async () => {
+  const config = { 'chronik.inflight.bytes.max': '2000000' }
+  const cluster = await SimCluster.start({ nodes: 1, config })
+  await cluster.create('t')
+  await setQuotas(cluster, { 'client-id': 'ahead' }, { producer_byte_rate: 10 })
+  const large = batchOf(['z'.repeat(950_000)])
+  const answered = [0, 0, 0]
+  for (const i of answered.keys()) {
+    const ahead = await cluster.connect(1, 'ahead')
+    for (let count = 0; count < 8; count++) {
+      ahead.send(APIS.Produce, 9, produceRequest('t', large)).then(
+        () => answered[i]!++,
+        () => undefined,
+      )
+    }
+  }
+  await cluster.until('all must wait', () => answered.every((count) => count > 0))
+  const other = await cluster.connect(1)
+  for (let i = 0; i < 5; i++) {
+    const request = produceRequest('t', large)
+    const { responses } = await cluster.settle(other.send(APIS.Produce, 9, request), 1_000)
+    assert.equal(responses[0]?.partitionResponses[0]?.errorCode, ErrorCode.NONE)
+  }
+  await cluster.pass(60_000)
+  // What had begun to arrive was taken, and nothing behind it.
+  for (const count of answered) assert.ok(count <= 3, `${answered.join(', ')}`)
+})
+
+test('changes of partitions are refused to clients that know the refusal, and held up for others', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await setQuotas(cluster, { 'client-id': 'test' }, { controller_mutation_rate: 1 })
+  const client = await cluster.connect(1)
+  const create = async (version: number, name: string, numPartitions: number) => {
+    const topic = { name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }
+    const request = { topics: [topic], timeoutMs: 5_000, validateOnly: false }
+    const { topics, throttleTimeMs } = await cluster.settle(client.send(APIS.CreateTopics, version, request), 60_000)
+    return { errorCode: topics[0]?.errorCode, seconds: Math.round(throttleTimeMs / 1000) }
+  }
+  const { NONE, THROTTLING_QUOTA_EXCEEDED } = ErrorCode
+  // Eleven at once; whoever may begin may go beyond.
+  assert.deepEqual(await create(7, 'a', 16), { errorCode: NONE, seconds: 0 })
+  assert.deepEqual(await create(7, 'b', 1), { errorCode: THROTTLING_QUOTA_EXCEEDED, seconds: 5 })
+  assert.deepEqual(await create(5, 'c', 3), { errorCode: NONE, seconds: 3 })
+  assert.deepEqual(await create(7, 'd', 1), { errorCode: NONE, seconds: 0 })
+})
+
+test('an address that connects too often is turned away for a while', async () => {
+  const cluster = await SimCluster.start({ nodes: 1 })
+  await setQuotas(cluster, { ip: null }, { connection_creation_rate: 2 })
+  const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
+  const isServed = async (): Promise<boolean> => {
+    const client = await cluster.connect(1)
+    const answered = client.send(APIS.ApiVersions, 0, versions).then(
+      () => true,
+      () => false,
+    )
+    return cluster.settle(answered)
+  }
+  const served: boolean[] = []
+  for (let i = 0; i < 25; i++) served.push(await isServed())
+  // Twenty at once, and then two a second: whoever is refused is held for half a second.
+  assert.deepEqual(served.slice(0, 21).filter((one) => !one).length, 1)
+  assert.ok(served.slice(21).some((one) => one))
+})
+
+test('connections beyond the rate of the node wait for their turn', async () => {
+  const config = { 'max.connection.creation.rate': '5', 'quota.window.num': '2' }
+  const cluster = await SimCluster.start({ nodes: 1, config })
+  await cluster.pass(5_000)
+  // Five are served at once. Who is gone before its turn takes none.
+  for (let i = 0; i < 30; i++) (await cluster.connect(1)).close()
+  const answeredMs: number[] = []
+  const sinceMs = cluster.simulation.nowMs
+  for (let i = 0; i < 20; i++) {
+    const client = await cluster.connect(1)
+    const versions = { clientSoftwareName: '', clientSoftwareVersion: '' }
+    void client.send(APIS.ApiVersions, 0, versions).then(() => answeredMs.push(cluster.simulation.nowMs - sinceMs))
+  }
+  await cluster.until('all are served', () => answeredMs.length === 20)
+  assert.ok(Math.abs(answeredMs[4]! - 1_000) < 200, answeredMs.join(' '))
+  assert.ok(Math.abs(answeredMs[19]! - 4_000) < 200, answeredMs.join(' '))
+})
+
+test('two builds in one cluster: quotas come with the formats that take them, and then hold on every node', async () => {
+  const cluster = SimCluster.off({ nodes: 3, config: { 'chronik.upgrade.delay.ms': '-1' } })
+  // It knows delegation tokens, and no quotas.
+  cluster.levels.set(2, { min: 1, max: 4 })
+  await cluster.boot(1, 2, 3)
+  const entity = { 'client-id': 'test' }
+  const quotas = { producer_byte_rate: 100 }
+  const refused = await setQuotas(cluster, entity, quotas)
+  assert.equal(refused, ErrorCode.UNSUPPORTED_VERSION)
+  await cluster.stop(2)
+  cluster.levels.delete(2)
+  await cluster.boot(2)
+  const upgraded = await cluster.settle(cluster.node(1).admin.upgrade({ dryRun: false }))
+  assert.ok(upgraded.ok, JSON.stringify(upgraded))
+  assert.equal(await setQuotas(cluster, entity, quotas), ErrorCode.NONE)
+  await cluster.create('t', { assignments: [[2, 1, 3]] })
+  const client = await cluster.connect(2)
+  const { throttleTimeMs } = await cluster.settle(client.send(APIS.Produce, 9, produceRequest('t', BATCH)))
+  assert.ok(throttleTimeMs > 80_000)
+})

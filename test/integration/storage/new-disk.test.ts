@@ -1,0 +1,195 @@
+// A node whose disk was lost comes back with an empty one, where an operator says so and others can vouch for what it has
+// forgotten (laws R5, R6).
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+const ALL = [[1, 2, 3]]
+
+interface Prepared {
+  readonly cluster: SimCluster
+  readonly lines: string[]
+}
+
+/** Three nodes, and a topic with one record. */
+async function prepared(seed = 1): Promise<Prepared> {
+  const lines: string[] = []
+  const cluster = await SimCluster.start({ seed, log: (line) => lines.push(line) })
+  await cluster.create('t', { assignments: ALL })
+  await write(cluster, 'a')
+  return { cluster, lines }
+}
+
+async function write(cluster: SimCluster, value: string): Promise<void> {
+  await cluster.until('a leader', () => cluster.up.includes(cluster.leaderOf('t') ?? 0))
+  const client = await cluster.connect(cluster.leaderOf('t')!)
+  const { errorCode } = await cluster.settle(produce(client, 't', batchOf([value])))
+  assert.equal(errorCode, 0)
+  client.close()
+}
+
+/** The node ends, and has an empty disk from then on. */
+function lose(cluster: SimCluster, id: number): void {
+  cluster.kill(id)
+  cluster.host(id).wipe()
+}
+
+/** What the refusal of an empty directory says to do. */
+async function nameOfLost(cluster: SimCluster, id: number): Promise<string> {
+  const why = await cluster.refusal(id)
+  cluster.kill(id)
+  const name = /--lost-directory (\S+):/.exec(why)?.[1]
+  assert.ok(name !== undefined, why)
+  return name
+}
+
+const healedAt = (cluster: SimCluster, id: number) =>
+  cluster.until('whole', () => cluster.node(id).admin.view().suspects === undefined, 20_000)
+
+const healed = (cluster: SimCluster) => healedAt(cluster, 3)
+
+test('a lost disk is replaced once the operator names it; then the loss of another node is survived', async () => {
+  const { cluster } = await prepared()
+  lose(cluster, 3)
+  const lost = await nameOfLost(cluster, 3)
+  cluster.lostDirectories.set(3, lost)
+  await cluster.boot(3)
+  await healed(cluster)
+  await write(cluster, 'b')
+  cluster.kill(1)
+  await write(cluster, 'c')
+  const client = await cluster.connect(cluster.leaderOf('t')!)
+  assert.deepEqual(await cluster.settle(fetchValues(client, 't', 0)), ['0:a', '1:b', '2:c'])
+  // Started like that again, it is an ordinary node.
+  cluster.kill(3)
+  await cluster.boot(1, 3)
+  await write(cluster, 'd')
+})
+
+test('the same words do not replace the next disk as well; its own name does', async () => {
+  const { cluster } = await prepared()
+  for (const generation of [0, 1]) {
+    lose(cluster, 3)
+    const lost = await nameOfLost(cluster, 3)
+    assert.equal(lost.includes('+1.'), generation === 1, lost)
+    cluster.lostDirectories.set(3, lost)
+    await cluster.boot(3)
+    await healed(cluster)
+  }
+  cluster.kill(1)
+  await write(cluster, 'b')
+})
+
+test('the old disk, should it turn up again, takes no part and ends its process', async () => {
+  const { cluster } = await prepared()
+  cluster.kill(3)
+  const old = cluster.host(3).files.takeOut()
+  cluster.lostDirectories.set(3, await nameOfLost(cluster, 3))
+  await cluster.boot(3)
+  await healed(cluster)
+  cluster.kill(3)
+  cluster.host(3).files.putBack(old)
+  cluster.begin(3).catch(() => undefined)
+  const { fatals } = cluster.host(3)
+  await cluster.until('it ends', () => fatals.length > 0, 5_000)
+  assert.match(fatals.join(), /declared lost and replaced by another directory .* must not be used again/)
+  // One more goes, and nobody counts the old disk in its place.
+  cluster.kill(3)
+  cluster.kill(2)
+  cluster.begin(3).catch(() => undefined)
+  await cluster.pass(5_000)
+  assert.equal(cluster.partition(1, 't').isr.length, 1)
+})
+
+test('while a second disk is lost, and while a node is away, a new one waits, and says for what', async () => {
+  const { cluster, lines } = await prepared()
+  for (const id of [2, 3]) {
+    lose(cluster, id)
+    cluster.lostDirectories.set(id, await nameOfLost(cluster, id))
+  }
+  cluster.begin(2, 3).catch(() => undefined)
+  await cluster.pass(12_000)
+  assert.deepEqual(cluster.up, [1])
+  assert.ok(lines.some((line) => line.includes('only 1 of 3 is')))
+})
+
+test('killed or cut at any time while it takes the place, it is a suspect all the same', async () => {
+  for (const afterMs of [20, 60, 100, 140, 180, 300]) {
+    const { cluster } = await prepared(afterMs)
+    lose(cluster, 3)
+    cluster.lostDirectories.set(3, await nameOfLost(cluster, 3))
+    cluster.begin(3).catch(() => undefined)
+    await cluster.pass(afterMs)
+    cluster.host(3).powerCut()
+    await cluster.boot(3)
+    await healed(cluster)
+  }
+})
+
+test('in a cluster of two nobody can vouch', async () => {
+  const lines: string[] = []
+  const cluster = await SimCluster.start({ nodes: 2, log: (line) => lines.push(line) })
+  lose(cluster, 2)
+  cluster.lostDirectories.set(2, await nameOfLost(cluster, 2))
+  cluster.begin(2).catch(() => undefined)
+  await cluster.pass(12_000)
+  assert.deepEqual(cluster.up, [1])
+  assert.ok(lines.some((line) => line.includes('only 1 of 2 is')))
+})
+
+test('whose disk is new knows which others were replaced before: the old ones count for nobody', async () => {
+  const { cluster } = await prepared()
+  cluster.kill(3)
+  const old = cluster.host(3).files.takeOut()
+  for (const id of [3, 2]) {
+    if (id === 2) lose(cluster, id)
+    cluster.lostDirectories.set(id, await nameOfLost(cluster, id))
+    await cluster.boot(id)
+    await healedAt(cluster, id)
+  }
+  cluster.kill(1)
+  await write(cluster, 'b')
+  // Only the node with the newer disk is left to judge the old one.
+  cluster.kill(3)
+  cluster.host(3).files.putBack(old)
+  cluster.begin(3).catch(() => undefined)
+  const { fatals } = cluster.host(3)
+  await cluster.until('it ends', () => fatals.length > 0, 5_000)
+})
+
+test('two of five disks are replaced at once; then the new ones are a majority with one of the others', async () => {
+  for (const seed of [1, 2, 3]) {
+    const cluster = await SimCluster.start({ seed, nodes: 5 })
+    await cluster.create('t', { assignments: [[1, 2, 3, 4, 5]] })
+    await write(cluster, 'a')
+    for (const id of [4, 5]) lose(cluster, id)
+    for (const id of [4, 5]) cluster.lostDirectories.set(id, await nameOfLost(cluster, id))
+    await cluster.boot(4, 5)
+    for (const id of [4, 5]) await healedAt(cluster, id)
+    for (const id of [1, 2]) cluster.kill(id)
+    await write(cluster, 'b')
+  }
+})
+
+test('a partition that lost most of its replicas is counted and named as one that can not be led again', async () => {
+  const lines: string[] = []
+  const cluster = await SimCluster.start({ nodes: 5, log: (line) => lines.push(line) })
+  await cluster.create('t', { assignments: ALL })
+  await cluster.create('other', { assignments: [[1, 4, 5]] })
+  for (const id of [1, 2]) {
+    lose(cluster, id)
+    cluster.lostDirectories.set(id, await nameOfLost(cluster, id))
+  }
+  await cluster.boot(1, 2)
+  const suspects = (id: number) => cluster.node(id).admin.view().suspects
+  await cluster.until(
+    'all others are whole',
+    () => [1, 2].every((id) => suspects(id)?.replicas === 1 && suspects(id)?.stuck === 1),
+    30_000,
+  )
+  assert.equal(cluster.partition(4, 't').leader, null)
+  assert.notEqual(cluster.partition(4, 'other').leader, null)
+  assert.ok(lines.some((line) => /cannot elect a leader.*count=1 partitions=t-0/.test(line)))
+})

@@ -1,0 +1,29 @@
+// The log of a topic that was made and deleted while the node started, and is still being opened when the rest is cleared away.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { asLogId } from '../../../src/base/brand.ts'
+import { EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
+import { Simulation } from '../../../src/env/sim/simulation.ts'
+import { aloneIn, aloneOver } from '../../../src/replicated-log/testing/alone.ts'
+import { openStore } from '../../../src/storage/open-store.ts'
+import { dropOrphans } from '../../../src/controller/orphans.ts'
+
+test('a log that is still opening is dropped once it is open', async () => {
+  const simulation = new Simulation(1)
+  const machine = simulation.host('node')
+  const env = machine.boot()
+  const store = await simulation.settle(openStore(env, { directory: '/data' }))
+  const host = aloneOver(store, { fatal: env.host.fatal })
+  const opening = host.open({
+    id: asLogId('t-0'),
+    directory: 't-0',
+    config: { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 },
+    voters: aloneIn(store),
+  })
+  dropOrphans({ env, store, host, controller: { image: EMPTY_METADATA } })
+  await simulation.settle(opening)
+  await simulation.run({ untilMs: simulation.nowMs + 100 })
+  assert.deepEqual(machine.fatals, [])
+  assert.deepEqual([...store.logs()], [])
+})

@@ -1,0 +1,72 @@
+// Transactions whose records are in the bucket, on a whole cluster: every replica hides the aborted ones, also one that never saw them.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { findOffsets } from '../../../src/client/partition-offsets.ts'
+import { BackedUp } from '../../../src/server/testing/backed-up.ts'
+import { copyOf, restoreOf } from '../../../src/server/testing/restored.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+import { SETTLED_MS, TieredWorld } from '../../../src/server/testing/tiered-cluster.ts'
+import {
+  initialized,
+  type ScriptedTransaction,
+  SMALL_INTERNAL_TOPICS,
+  transact,
+  valuesOf,
+} from '../../../src/server/testing/transaction-script.ts'
+
+test('aborted records stay hidden in the bucket, on a replica that never saw them, and in a restore', async () => {
+  const cluster = new TieredWorld().cluster('node', 3)
+  const { sim } = cluster
+  for (const id of sim.ids) sim.configs.set(id, SMALL_INTERNAL_TOPICS)
+  await cluster.boot()
+  const configs = {
+    'remote.storage.enable': 'true',
+    'segment.bytes': '4096',
+    'retention.ms': '-1',
+    'local.retention.bytes': '1',
+  }
+  await sim.create('t', { assignments: [[1, 2, 3]], configs })
+  const client = sim.client()
+  const long = await sim.settle(initialized(client, 'long'))
+  const short = await sim.settle(initialized(client, 'short'))
+  // A segment holds one record.
+  const write = (producer: typeof long, values: string[], end: ScriptedTransaction['end']) =>
+    sim.settle(transact(producer, { topic: 't', values, end, bytes: 3000 }), 30_000)
+  sim.kill(3)
+  await write(long, ['a'], 'commit')
+  await write(long, ['aborted 1'], 'open')
+  await write(short, ['b'], 'commit')
+  await write(short, ['aborted 2'], 'abort')
+  await write(long, ['aborted 3'], 'open')
+  await sim.pass(SETTLED_MS)
+  assert.equal(cluster.localStartOn(1), 2, 'only what is below the last stable offset has left')
+  assert.deepEqual(await sim.settle(valuesOf(client, 't')), ['a'])
+
+  await write(short, ['c'], 'commit')
+  await write(long, [], 'abort')
+  await sim.pass(SETTLED_MS)
+  await sim.boot(3)
+  for (const id of [1, 2]) await sim.settle(sim.node(id).admin.drain(id), 30_000)
+  await sim.until('node 3 leads', () => sim.leaderOf('t') === 3, 30_000)
+  assert.equal(cluster.localStartOn(3), 8, "it has the abort marker, but none of the transaction's records")
+  await write(long, ['d'], 'commit')
+  await sim.pass(1000)
+  const committed = ['a', 'b', 'c', 'd']
+  assert.deepEqual(await sim.settle(valuesOf(client, 't')), committed)
+  const fromInside = valuesOf(client, 't', 'read_committed', { offset: 7 })
+  assert.deepEqual(await sim.settle(fromInside), ['c', 'd'])
+  assert.equal((await sim.settle(valuesOf(client, 't', 'read_uncommitted'))).length, 7)
+  const byTime = [{ topic: 't', partition: 0, at: { timestampMs: 0 } }]
+  const [first] = await sim.settle(findOffsets(client, byTime, undefined, 'read_committed'))
+  assert.equal(first?.offset, 0)
+  assert.deepEqual((await cluster.check()).damaged, [])
+
+  const world = await BackedUp.of(sim)
+  await sim.settle(world.backup().once(), 60_000)
+  const target = await SimCluster.start({ nodes: 1, seed: 2 })
+  const run = await restoreOf(target, await copyOf(world))
+  const { aborted } = await target.settle(run.run(await target.settle(run.plan())), 60_000)
+  assert.deepEqual(aborted, [])
+  assert.deepEqual(await target.settle(valuesOf(target.client(), 't')), committed)
+})

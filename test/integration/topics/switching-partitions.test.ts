@@ -1,0 +1,21 @@
+// What status and metrics report of a partition whose move calls an election.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { isOffline } from '../../../src/admin/cluster-admin.ts'
+import { Moves } from '../../../src/server/testing/moves.ts'
+import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
+
+test('a partition that changes its voters is offline only if the election takes too long', async () => {
+  const sim = SimCluster.off({ nodes: 2 })
+  const moves = new Moves(sim)
+  await sim.boot(...sim.ids)
+  await sim.create('t', { assignments: [[1]] })
+  const reported = () => [isOffline(sim.partition(1, 't')), sim.node(1).metrics.sum('chronik_partitions_offline')]
+  await moves.begin('t', [2])
+  await sim.until('an election', () => sim.partition(1, 't').leader === null)
+  assert.deepEqual(reported(), [false, 0])
+  sim.host(1).stallDisk(3_000)
+  await sim.pass(1_500)
+  assert.deepEqual(reported(), [true, 1])
+})
