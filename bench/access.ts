@@ -1,10 +1,10 @@
 // What a decision costs where there are many access rules: processor time of one, for rules of several shapes.
 //   node bench/access.ts [--rules 10000]
 
-import { type AccessRule, PatternType, Permission } from '../src/security/acl-binding.ts'
-import { AccessRules } from '../src/security/acl-index.ts'
+import { type AclBinding, PatternType, Permission } from '../src/security/acl-binding.ts'
+import { AclIndex } from '../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../src/security/rights.ts'
-import { RuleAuthorizer } from '../src/security/acl-authorizer.ts'
+import { AclAuthorizer } from '../src/security/acl-authorizer.ts'
 import { commandLine } from '../tools/command-line.ts'
 import { machineLine } from './machine.ts'
 
@@ -16,7 +16,7 @@ const count = Number(options.rules)
 const DECISIONS = 500_000
 const USERS_ASKED = 1_000
 
-type Shape = (i: number) => Pick<AccessRule, 'resourceName' | 'patternType' | 'principal'>
+type Shape = (i: number) => Pick<AclBinding, 'resourceName' | 'patternType' | 'principal'>
 
 const shapes: Readonly<Record<string, Shape>> = {
   'a topic for each user': (i) => ({
@@ -48,7 +48,7 @@ const shapes: Readonly<Record<string, Shape>> = {
 
 function measure(shape: Shape): string {
   let startedMs = performance.now()
-  let rules = AccessRules.EMPTY
+  let rules = AclIndex.EMPTY
   for (let i = 0; i < count; i++) {
     rules = rules.with({
       ...shape(i),
@@ -60,7 +60,7 @@ function measure(shape: Shape): string {
   }
   const builtMs = performance.now() - startedMs
   let refused = 0
-  const authorizer = new RuleAuthorizer({
+  const authorizer = new AclAuthorizer({
     rules: () => rules,
     superusers: new Set(['User:admin']),
     allowsUnruled: false,
@@ -70,13 +70,13 @@ function measure(shape: Shape): string {
     const at = Math.floor((i * count) / USERS_ASKED)
     const { resourceName } = shape(at)
     const principal = { type: 'User', name: `user-${at}` }
-    const asker = { principal, clientHost: '10.0.0.1', listener: 'PLAINTEXT' }
-    return { asker, names: [`${resourceName}orders`, resourceName, `team-${at + 1}.orders`] }
+    const requester = { principal, clientHost: '10.0.0.1', listener: 'PLAINTEXT' }
+    return { requester, names: [`${resourceName}orders`, resourceName, `team-${at + 1}.orders`] }
   })
   const decide = (): void => {
     for (let i = 0; i < DECISIONS; i++) {
-      const { asker, names } = asked[i % asked.length]!
-      authorizer.allows(asker, AclOperation.write, AclResource.topic, names[i % names.length]!)
+      const { requester, names } = asked[i % asked.length]!
+      authorizer.allows(requester, AclOperation.write, AclResource.topic, names[i % names.length]!)
     }
   }
   decide()
@@ -84,8 +84,8 @@ function measure(shape: Shape): string {
   decide()
   const spent = process.cpuUsage(before)
   startedMs = performance.now()
-  for (const { asker } of asked) {
-    authorizer.allowsAny(asker, AclOperation.read, AclResource.topic)
+  for (const { requester } of asked) {
+    authorizer.allowsAny(requester, AclOperation.read, AclResource.topic)
   }
   const anyUs = ((performance.now() - startedMs) * 1_000) / asked.length
   const us = (spent.user + spent.system) / DECISIONS

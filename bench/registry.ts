@@ -17,7 +17,7 @@ import { produce } from '../src/protocol/messages/produce.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
-import { giveFree, makeTopics } from '../src/restore/made-topics.ts'
+import { markRestored, makeTopics } from '../src/restore/made-topics.ts'
 import { commandLine } from '../tools/command-line.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 
@@ -94,7 +94,7 @@ async function fill(): Promise<void> {
     )
     assert.equal(responses[0]?.partitionResponses[0]?.errorCode, 0)
   }
-  await giveFree(client, SCHEMAS_TOPIC)
+  await markRestored(client, SCHEMAS_TOPIC)
 }
 
 async function lookUps(node: number): Promise<string> {

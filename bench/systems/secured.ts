@@ -1,7 +1,7 @@
 // The same systems with what a network asks for that nobody trusts: clients encrypt, log in (SCRAM-SHA-512), and do what a rule allows.
 
 import path from 'node:path'
-import { addAccessRules } from '../../src/client/admin/acls.ts'
+import { addAcls } from '../../src/client/admin/acls.ts'
 import { setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { randomText } from '../../src/env/node/random-text.ts'
@@ -50,7 +50,7 @@ export async function makeAccess(
   const password = randomText()
   await setPassword(cluster, USER, password)
   const about = { principal: `User:${USER}`, host: WILDCARD, patternType: PatternType.literal }
-  await addAccessRules(
+  await addAcls(
     cluster,
     [AclResource.topic, AclResource.group].map((resourceType) => ({
       ...about,

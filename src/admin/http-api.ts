@@ -4,7 +4,7 @@ import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpRespo
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
-import { allowsOnCluster, type Asker, type Authorizer, quietly } from '../security/authorizer.ts'
+import { allowsOnCluster, type Requester, type Authorizer, quietly } from '../security/authorizer.ts'
 import { ANONYMOUS } from '../security/principal.ts'
 import { AclOperation } from '../security/rights.ts'
 import type { Router } from './api/router.ts'
@@ -79,7 +79,7 @@ async function answerRegistry(request: HttpRequest, api: HttpApi, guard: Guard):
   try {
     if (request.crowded) throw tooManyConnections()
     if (api.httpsOnly === true && request.encrypted !== true) throw httpsRequired()
-    const authenticate = async () => askerOf(request, await known(request, api))
+    const authenticate = async () => requesterOf(request, await known(request, api))
     const parts = { registry: api.registry?.(), quotas: api.quotas?.(), guard, authenticate }
     return await answerRegistryHttp(request, parts)
   } catch (error) {
@@ -117,7 +117,7 @@ async function answer(request: HttpRequest, api: HttpApi, router: () => Promise<
   const [route, where] = await Promise.all([router(), here])
   const visit = new CallerVisit(api.callers, request, caller)
   return route(request, where, {
-    asker: askerOf(request, caller),
+    requester: requesterOf(request, caller),
     authorizer: api.authorizer,
     visit,
     quotas: api.quotas?.(),
@@ -152,7 +152,7 @@ function unauthorized({ headers }: HttpRequest, { callers }: HttpApi, message: s
   return new ApiError('UNAUTHORIZED', message, { headers: { 'www-authenticate': challenge } })
 }
 
-function askerOf(request: HttpRequest, { principal = ANONYMOUS }: KnownCaller): Asker {
+function requesterOf(request: HttpRequest, { principal = ANONYMOUS }: KnownCaller): Requester {
   return { principal, clientHost: request.remoteHost, listener: HTTP_LISTENER, via: viaOf(request) }
 }
 
@@ -161,13 +161,13 @@ async function answerMetrics(request: HttpRequest, api: HttpApi): Promise<HttpRe
   const meter = new QuotaMeter(api.quotas?.(), caller?.principal ?? ANONYMOUS, 'request')
   await meter.admit(request.body)
   if (caller === undefined) return meter.charged(api.metrics(request))
-  const asker = askerOf(request, caller)
-  if (!allowsOnCluster(api.authorizer, asker, AclOperation.describe)) {
+  const requester = requesterOf(request, caller)
+  if (!allowsOnCluster(api.authorizer, requester, AclOperation.describe)) {
     const message = 'reading /metrics requires the Describe ACL on the cluster'
     throw new ApiError('CLUSTER_AUTHORIZATION_FAILED', message)
   }
   const quiet = quietly(api.authorizer)
-  const shows = seriesFilter((...question) => quiet.allows(asker, ...question))
+  const shows = seriesFilter((...question) => quiet.allows(requester, ...question))
   return meter.charged(api.metrics(request, shows))
 }
 

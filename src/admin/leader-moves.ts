@@ -89,7 +89,7 @@ export class ClusterLeaderMoves implements LeaderMoves {
     if (preferred !== leader.nodeId) return preferred
     return host
       .inSync(id, replicas)
-      .find((node) => node !== leader.nodeId && host.isFit(node) && !controller.image.draining.has(node))
+      .find((node) => node !== leader.nodeId && host.isLeaderEligible(node) && !controller.image.draining.has(node))
   }
 
   /** The new leadership, once this node knows it; a guess where it takes too long. */

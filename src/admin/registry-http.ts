@@ -3,7 +3,7 @@
 import type { HttpRequest, HttpResponse, LargeBodies } from '../env/http.ts'
 import type { RegistryService } from '../schema-registry/registry-service.ts'
 import { registryErrorResponse } from '../schema-registry/rest/responses.ts'
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import { type NodeQuotas, QuotaMeter } from './api/quota-meter.ts'
 import { ApiError } from './errors.ts'
 import { type Guard, refuse } from './request-guard.ts'
@@ -14,7 +14,7 @@ export interface RegistryHttp {
   readonly guard: Guard
   readonly quotas: NodeQuotas | undefined
   /** Throws ApiError. */
-  readonly authenticate: () => Promise<Asker>
+  readonly authenticate: () => Promise<Requester>
 }
 
 /** A page of another site can send none of these without a preflight request, which nobody answers. */
@@ -27,11 +27,11 @@ export async function answerRegistryHttp(
 ): Promise<HttpResponse> {
   const refusal = refuse(request, { ...guard, mediaTypes: MEDIA_TYPES })
   if (refusal !== undefined) throw new ApiError(refusal.code, refusal.message)
-  const asker = await authenticate()
+  const requester = await authenticate()
   if (registry === undefined) throw new ApiError('NOT_READY', 'the node is starting or stopping')
-  const meter = new QuotaMeter(quotas, asker.principal, 'request')
+  const meter = new QuotaMeter(quotas, requester.principal, 'request')
   await meter.admit(request.body)
-  return meter.charged(await registry.answer(request, asker))
+  return meter.charged(await registry.answer(request, requester))
 }
 
 /** Enough for the largest schema, escaped as a JSON string. */

@@ -8,7 +8,7 @@ import { conditionOf, listBases } from './bases.ts'
 import { beganMsOf, newBase } from './names.ts'
 import { Persisting } from './persisting.ts'
 import { Pruner } from './pruner.ts'
-import { Waiting } from './waiting.ts'
+import { Condition } from './waiting.ts'
 
 export interface BackupOptions extends Omit<BaseOptions, 'counts'> {
   /** Even where there is one. */
@@ -34,7 +34,7 @@ const FETCH_TIMEOUT_MS = 15 * 60_000
 export class BackupRun {
   readonly #options: BackupOptions
   readonly #baseOptions: BaseOptions
-  readonly #changed = new Waiting()
+  readonly #changed = new Condition()
   readonly #persisting: Persisting
   /** One, or two while a new one is not complete. */
   #bases: BaseRun[] = []

@@ -19,7 +19,7 @@ import { DefaultsWatch } from './defaults-watch.ts'
 import { HeldOffsets } from './held-offsets.ts'
 import { OffsetsWatch } from './offsets-watch.ts'
 import { Persisting } from './persisting.ts'
-import { Waiting } from './waiting.ts'
+import { Condition } from './waiting.ts'
 
 /** A chunk is written so often, unless there is nothing new. */
 const INTERVAL_MS = 3_000
@@ -61,10 +61,10 @@ export class BaseRun {
   readonly #quietLog: QuietLog
   readonly #failure = Promise.withResolvers<never>()
   /** Woken when there is room, or something to write. */
-  readonly #room = new Waiting()
-  readonly #due = new Waiting()
-  readonly #ending = new Waiting()
-  readonly #written = new Waiting()
+  readonly #room = new Condition()
+  readonly #due = new Condition()
+  readonly #ending = new Condition()
+  readonly #written = new Condition()
   #draft = new ChunkDraft()
   #metadataOffset: number
   /** Monotonic: all topics that were there then are followed. */

@@ -2,7 +2,7 @@
 
 import type { Env } from '../env/env.ts'
 
-export class Waiting {
+export class Condition {
   #wakes = new Set<() => void>()
 
   /** Everybody looks again. */

@@ -48,7 +48,10 @@ test('who may do nothing hears of each API what Kafka answers', async (t) => {
       )
     }
   }
-  assert.deepEqual(new Set(authorizer.askers.map(({ principal }) => principal.name)), new Set(['ANONYMOUS', 'alice']))
+  assert.deepEqual(
+    new Set(authorizer.requesters.map(({ principal }) => principal.name)),
+    new Set(['ANONYMOUS', 'alice']),
+  )
 })
 
 /** What says of a resource which operations are allowed asks for all. */

@@ -323,7 +323,7 @@ test('pipelined batches of a producer wait for its state instead of being refuse
   snapshots.survey = () => new Promise((resolve) => (answerSnapshot = () => resolve(found)))
   await produce(client, 'loading', batch(1))
   producers.onTruncated({ epoch: double.logEnd.epoch, offset: asOffset(1) })
-  assert.equal(producers.inStep, false)
+  assert.equal(producers.isLoaded, false)
   const settled = producers.settled.bind(producers)
   const arrived = new Promise<void>((resolve) => {
     producers.settled = () => {

@@ -37,7 +37,7 @@ import { openShare, tellShareOfChange } from './open-share.ts'
 import { PasswordChecks } from './login/password-checks.ts'
 import { Revocations } from './login/revocations.ts'
 import { endsRestore, openTransactions } from './open-transactions.ts'
-import { type OlderRecordsOf, Partitions } from './partitions.ts'
+import { type RemoteLogOf, Partitions } from './partitions.ts'
 import { ProducerIds } from './producer-ids.ts'
 import type { ClientQuotas } from './quotas/client-quotas.ts'
 import { Throttling } from './quotas/throttling.ts'
@@ -67,7 +67,7 @@ export interface BrokerOptions {
   /** RPCs to and from the other nodes. Absent: there are none. */
   readonly calls?: Pick<Rpc, 'call' | 'handle'> | undefined
   /** Absent: this node has no object store. */
-  readonly olderRecordsOf?: OlderRecordsOf | undefined
+  readonly olderRecordsOf?: RemoteLogOf | undefined
   /** Absent: nothing is counted. */
   readonly metrics?: Metrics | undefined
 }

@@ -98,7 +98,7 @@ export class ClusterView {
 
   /** The node is up, is not stopping, and its disk responds and has space. */
   isLeaderEligible(nodeId: NodeId): boolean {
-    return this.#host.isFit(nodeId)
+    return this.#host.isLeaderEligible(nodeId)
   }
 
   /** Those of the nodes that are in-sync voters of the partition. */

@@ -80,7 +80,7 @@ test('whoever has a token logs in under the name of its owner, and can make no o
   for (const mechanism of MECHANISMS) {
     const connection = await withToken(made.tokenId, made.hmac, mechanism)
     await connection.request(APIS.Metadata, () => topics)
-    assert.equal(authorizer.askers.at(-1)?.principal.name, 'alice')
+    assert.equal(authorizer.requesters.at(-1)?.principal.name, 'alice')
     const refused = await connection.request(APIS.CreateDelegationToken, () => ({ renewers: [], maxLifetimeMs: -1 }))
     assert.equal(refused.errorCode, ErrorCode.DELEGATION_TOKEN_REQUEST_NOT_ALLOWED)
   }

@@ -75,7 +75,7 @@ export interface ServedApi {
   readonly maxVersion: number
   /** As ApiVersions says; below `minVersion` where clients expect to see it. */
   readonly advertisedMinVersion: number
-  /** What the asker must be allowed to do. */
+  /** What the requester must be allowed to do. */
   readonly needs: Needs
   /** As `Message.read` of a request of which only the beginning is here. */
   examine(beginning: Reader, version: number): void

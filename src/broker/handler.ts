@@ -2,7 +2,7 @@
 // connection may start the next request, and *completed* when its response may be written. Responses leave in request order
 // either way.
 
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import type { Login } from './login/login.ts'
 import type { RequestCharge } from './quotas/request-charge.ts'
 
@@ -31,7 +31,7 @@ export class Accepted<Response> {
 export type Handled<Response> = Outcome<Response> | Promise<Outcome<Response> | Accepted<Response>> | Accepted<Response>
 
 /** Who asks, and how. */
-export interface RequestContext extends Asker {
+export interface RequestContext extends Requester {
   /** The version that the answer is written in: that of the request, but for an ApiVersions request of an unknown one. */
   readonly version: number
   /** False only for such an ApiVersions request. */

@@ -94,7 +94,7 @@ export class LeaderBalance {
   #targets(log: ReplicatedLog): readonly NodeId[] {
     const { host, metadata } = this.#options
     const { draining } = metadata.image
-    const able = (node: NodeId): boolean => node !== host.nodeId && host.isFit(node) && !draining.has(node)
+    const able = (node: NodeId): boolean => node !== host.nodeId && host.isLeaderEligible(node) && !draining.has(node)
     const inSync = host.inSync(log.id, log.voters)
     if (draining.has(host.nodeId)) return inSync.filter(able)
     if (log.id === METADATA_LOG_ID) return []

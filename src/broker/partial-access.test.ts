@@ -19,7 +19,7 @@ const only =
   (_operation, resource, name) =>
     resource !== AclResource.cluster && names.includes(name)
 
-test('lists leave out what the asker may not know; by its id, its name is not told', async (t) => {
+test('lists leave out what the requester may not know; by its id, its name is not told', async (t) => {
   const { rig, authorizer, client } = await accessRig(t)
   const id = await rig.createTopic('hidden')
   authorizer.may = only('there', 'mine')
@@ -41,7 +41,7 @@ test('lists leave out what the asker may not know; by its id, its name is not to
     groups.map(({ groupId }) => groupId),
     ['mine'],
   )
-  // With the name of an id the asker learns no more than that it may not delete it.
+  // With the name of an id the requester learns no more than that it may not delete it.
   const deletion = {
     topics: [
       { topicId: id, name: null },
@@ -59,7 +59,7 @@ test('lists leave out what the asker may not know; by its id, its name is not to
   )
 })
 
-test('what a group committed is told and taken for the topics that the asker may use', async (t) => {
+test('what a group committed is told and taken for the topics that the requester may use', async (t) => {
   const { rig, authorizer, client } = await accessRig(t)
   const id = await rig.createTopic('hidden')
   authorizer.may = only('there', 'g', 'mine')
@@ -88,7 +88,7 @@ test('what a group committed is told and taken for the topics that the asker may
   ])
 })
 
-test('a topic that the asker may not create, or see the configs of', async (t) => {
+test('a topic that the requester may not create, or see the configs of', async (t) => {
   const { rig, authorizer, client } = await accessRig(t)
   const { create, describeConfigs } = AclOperation
   authorizer.may = (operation) => operation !== create
@@ -103,7 +103,7 @@ test('a topic that the asker may not create, or see the configs of', async (t) =
   assert.deepEqual([created?.numPartitions, created?.configs], [-1, []])
 })
 
-test('the operations that are told are those that the asker may do', async (t) => {
+test('the operations that are told are those that the requester may do', async (t) => {
   const { authorizer, client } = await accessRig(t)
   const { read, describe } = AclOperation
   authorizer.may = (operation) => operation === read || operation === describe
@@ -123,7 +123,7 @@ test('the operations that are told are those that the asker may do', async (t) =
 test('a fetch that waits tells nothing more once the right to read is gone', async (t) => {
   const { authorizer, client } = await accessRig(t)
   const waiting = client.send(APIS.Fetch, 11, fetchRequest('there', 0, { maxWaitMs: 60_000 }))
-  while (authorizer.askers.length === 0) await new Promise((resolve) => setImmediate(resolve))
+  while (authorizer.requesters.length === 0) await new Promise((resolve) => setImmediate(resolve))
   authorizer.may = (operation) => operation === AclOperation.write
   const produced = produce(client, 'there', batchOf(['secret']))
   const [answer] = (await waiting).responses[0]?.partitions ?? []

@@ -27,7 +27,7 @@ function declareTransactions(metrics: Metrics, { partitions }: Parts): void {
   gauge(
     'chronik_partitions_open_transactions',
     'Open transactions in the partitions that this node leads; a transaction counts once per partition',
-    (sum, { isLeader, producers }) => (isLeader && producers.inStep ? sum + producers.state.ledger.openCount : sum),
+    (sum, { isLeader, producers }) => (isLeader && producers.isLoaded ? sum + producers.state.ledger.openCount : sum),
   )
   gauge(
     'chronik_partitions_oldest_transaction_age_seconds',

@@ -20,7 +20,7 @@ import { errorText } from '../partition/background.ts'
 import { Partition } from '../partition/partition.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
-import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { LogHost, LogSpec, ReplicatedLog } from '../replicated-log/replicated-log.ts'
 
 /** How long after a failed open (a full disk) it is tried again. */
@@ -44,7 +44,7 @@ interface LocalTopic {
 }
 
 /** Where a log's records are that have gone from this node's disk. */
-export type OlderRecordsOf = (log: ReplicatedLog) => OlderRecords
+export type RemoteLogOf = (log: ReplicatedLog) => RemoteLog
 
 /** A coordinator, which keeps its state in the replicas of an internal topic that are on this node. */
 export interface InternalTopicOwner {
@@ -60,7 +60,7 @@ export interface PartitionsOptions {
   /** Told of the partitions of `__consumer_offsets` that are here, and of topics that are gone. */
   readonly groups: Pick<GroupCoordinatorControl, 'addPartition' | 'removePartition' | 'onTopicsDeleted'>
   /** Absent where this node has no object store. */
-  readonly olderRecordsOf?: OlderRecordsOf | undefined
+  readonly olderRecordsOf?: RemoteLogOf | undefined
 }
 
 export class Partitions {
@@ -69,7 +69,7 @@ export class Partitions {
   readonly #host: LogHost
   readonly #metadata: MetadataView
   readonly #groups: PartitionsOptions['groups']
-  readonly #olderRecordsOf: OlderRecordsOf | undefined
+  readonly #olderRecordsOf: RemoteLogOf | undefined
   readonly #rebuilds = new Limiter(REBUILDS_MAX)
   readonly #logChanges: TurnQueue
   readonly #byId = new Map<string, LocalTopic>()

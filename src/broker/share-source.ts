@@ -108,8 +108,8 @@ export class PartitionShareSource implements ShareSource {
 }
 
 function sourceReadOf(answer: FetchAnswer, bounds: FetchBounds): SourceRead {
-  const { error: errorCode, records, readElsewhere } = answer
+  const { error: errorCode, records, readRemote } = answer
   const read = { errorCode, records, aborted: answer.aborted ?? [] }
-  if (readElsewhere === undefined) return read
-  return { ...read, readRemote: async () => sourceReadOf(await readElsewhere(bounds), bounds) }
+  if (readRemote === undefined) return read
+  return { ...read, readRemote: async () => sourceReadOf(await readRemote(bounds), bounds) }
 }

@@ -10,7 +10,7 @@ import { Metrics } from '../base/metrics/registry.ts'
 import { Prng } from '../env/sim/prng.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { OldSegments } from '../partition/retention/old-segments.ts'
-import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
 import type { SegmentInfo } from '../storage/store.ts'
 import { TierCleaner, type TieredReplica as CleanedReplica } from '../tiering/clean/clean.ts'
@@ -84,7 +84,7 @@ class World {
     const env = { ...this.#time, random: this.#random, log }
     const store = this.#store
     const lists = new TierLists(store, { itemsMax: 20 })
-    const older: Pick<OlderRecords, 'oldest' | 'state'> = {
+    const older: Pick<RemoteLog, 'oldest' | 'state'> = {
       get state() {
         return stateOf(LOG)
       },
@@ -147,7 +147,7 @@ class World {
     })
     copying.start()
     cleaner.start()
-    const old = new OldSegments(replica, clock, older as OlderRecords)
+    const old = new OldSegments(replica, clock, older as RemoteLog)
     return { replica, old, copying, cleaner, hear }
   }
 

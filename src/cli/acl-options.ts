@@ -1,6 +1,6 @@
 // What commands are told of access rules: which resource, and what is allowed or denied.
 
-import { type AccessRule, PatternType, Permission, RULE_OPERATIONS, WILDCARD } from '../security/acl-binding.ts'
+import { type AclBinding, PatternType, Permission, ACL_OPERATIONS, WILDCARD } from '../security/acl-binding.ts'
 import { AclResource, CLUSTER_NAME } from '../security/rights.ts'
 import { whyUnmatchable } from '../security/unmatchable-acl.ts'
 import { usage } from '../base/failure.ts'
@@ -20,7 +20,7 @@ export interface PermissionOptions {
 
 export const principalOf = (user: string): string => `User:${user}`
 
-type Pattern = Pick<AccessRule, 'resourceType' | 'resourceName' | 'patternType'>
+type Pattern = Pick<AclBinding, 'resourceType' | 'resourceName' | 'patternType'>
 
 /** Undefined: none is given. */
 export function patternOf(given: ResourceOptions): Pattern | undefined {
@@ -44,14 +44,14 @@ export function patternsOf(given: ResourceOptions): readonly Pattern[] {
   return named.map(({ resourceType, name }) => ({ resourceType, resourceName: name, patternType }))
 }
 
-export function permissionsOf({ allow, deny }: PermissionOptions): Pick<AccessRule, 'operation' | 'permission'>[] {
+export function permissionsOf({ allow, deny }: PermissionOptions): Pick<AclBinding, 'operation' | 'permission'>[] {
   const all = (text: string | undefined, permission: number, place: string) =>
     (text?.split(',') ?? []).map((word) => ({ permission, operation: operationOf(word.trim(), place) }))
   return [...all(allow, Permission.allow, '--allow'), ...all(deny, Permission.deny, '--deny')]
 }
 
 /** Throws for an ACL that can match nothing, and warns of names that are valid but probably mistakes. */
-export function checkNewAcls(acls: readonly AccessRule[], say: (text: string) => void): void {
+export function checkNewAcls(acls: readonly AclBinding[], say: (text: string) => void): void {
   const warnings = new Set<string>()
   for (const acl of acls) {
     const unmatchable = whyUnmatchable(acl)
@@ -70,8 +70,8 @@ export function checkNewAcls(acls: readonly AccessRule[], say: (text: string) =>
 /** As people write it: `describeConfigs`, `describe-configs`, `DESCRIBE_CONFIGS`. */
 function operationOf(word: string, place: string): number {
   const plain = (name: string): string => name.replaceAll(/[-_]/g, '').toLowerCase()
-  const found = Object.entries(RULE_OPERATIONS).find(([name]) => plain(name) === plain(word))
+  const found = Object.entries(ACL_OPERATIONS).find(([name]) => plain(name) === plain(word))
   if (found !== undefined) return found[1]
-  const known = Object.keys(RULE_OPERATIONS).join(', ')
+  const known = Object.keys(ACL_OPERATIONS).join(', ')
   throw usage(`${place}: unknown operation "${word}"; valid operations are ${known}`)
 }

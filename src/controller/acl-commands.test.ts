@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { AccessCommands } from './acl-commands.ts'
+import { AclCommands } from './acl-commands.ts'
 import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
 
 test('no ACL is written before every node can read it, nor beyond the limits', async () => {
   let state = EMPTY_METADATA
-  const commands = new AccessCommands({
+  const commands = new AclCommands({
     timers: { soon: () => assert.fail('one rule takes one turn') },
     rulesMax: () => 2,
     bounds: { refused: () => {} },

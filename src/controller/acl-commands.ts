@@ -5,20 +5,20 @@ import type { BoundLog } from '../env/bound-log.ts'
 import type { Timers } from '../env/env.ts'
 import type { CommandOutcome, Decision } from '../replicated-log/state-machine.ts'
 import {
-  type AccessRule,
-  type AccessRuleFilter,
+  type AclBinding,
+  type AclBindingFilter,
   filterProblem,
   lengthProblem,
   ruleProblem,
 } from '../security/acl-binding.ts'
-import { type CommandResult, type DeleteAccessRulesResult, DONE, failed } from './commands.ts'
+import { type CommandResult, type DeleteAclsResult, DONE, failed } from './commands.ts'
 import { inPieces } from './in-pieces.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { notDone, refusals } from './refusals.ts'
 
-export interface AccessCommandsOptions {
+export interface AclCommandsOptions {
   readonly timers: Pick<Timers, 'soon'>
   /** chronik.acls.max */
   readonly rulesMax: () => number
@@ -31,18 +31,18 @@ export interface AccessCommandsOptions {
 
 type Change = Extract<MetadataRecord, { type: 'accessRule' }>
 
-export class AccessCommands {
-  readonly #options: AccessCommandsOptions
+export class AclCommands {
+  readonly #options: AclCommandsOptions
 
-  constructor(options: AccessCommandsOptions) {
+  constructor(options: AclCommandsOptions) {
     this.#options = options
   }
 
-  createAccessRules(rules: readonly AccessRule[]): Promise<CommandResult[]> {
+  createAccessRules(rules: readonly AclBinding[]): Promise<CommandResult[]> {
     return this.#change(rules, true)
   }
 
-  async deleteAccessRules(filters: readonly AccessRuleFilter[]): Promise<DeleteAccessRulesResult[]> {
+  async deleteAccessRules(filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
     const found = await this.#options.submit(({ accessRules }) => ({
       changes: [],
       response: filters.map((filter) => (filterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [])),
@@ -62,7 +62,7 @@ export class AccessCommands {
   }
 
   /** What is so already is done. */
-  async #change(rules: readonly AccessRule[], isThere: boolean): Promise<CommandResult[]> {
+  async #change(rules: readonly AclBinding[], isThere: boolean): Promise<CommandResult[]> {
     if (rules.length === 0) return []
     return inPieces(this.#options.timers, rules, {
       weightOf: () => 1,
@@ -77,9 +77,9 @@ export class AccessCommands {
 
 function decide(
   state: MetadataState,
-  rules: readonly AccessRule[],
+  rules: readonly AclBinding[],
   isThere: boolean,
-  { rulesMax, bounds }: Pick<AccessCommandsOptions, 'rulesMax' | 'bounds'>,
+  { rulesMax, bounds }: Pick<AclCommandsOptions, 'rulesMax' | 'bounds'>,
 ): Decision<MetadataRecord, CommandResult[]> {
   if (levelOf(state) < Level.ACCESS_RULES) {
     const text = `The cluster cannot store ACLs before ${LEVEL_FEATURE} is ${Level.ACCESS_RULES}: run "chronik cluster upgrade".`

@@ -7,7 +7,7 @@ import type { TierChange } from '../base/tier-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { RequestOf } from '../protocol/message.ts'
 import type { alterLinksApi } from '../protocol/messages/link.ts'
-import type { AccessRule, AccessRuleFilter } from '../security/acl-binding.ts'
+import type { AclBinding, AclBindingFilter } from '../security/acl-binding.ts'
 import type { DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
 import type { QuotaEntity } from '../security/client-quota.ts'
@@ -125,9 +125,9 @@ export interface ProducerIdBlock extends CommandResult {
   readonly count: number
 }
 
-export interface DeleteAccessRulesResult extends CommandResult {
+export interface DeleteAclsResult extends CommandResult {
   /** What the filter found, and is gone; none on an error. */
-  readonly rules: readonly AccessRule[]
+  readonly rules: readonly AclBinding[]
 }
 
 /** Of one mechanism of one user. */
@@ -217,8 +217,8 @@ export interface ControllerCommands extends ReassignmentCommands {
   /** `usedBelow`: others have those below already, whom this cluster does not know. */
   allocateProducerIds(options?: { readonly usedBelow?: number }): Promise<ProducerIdBlock>
   /** A rule that is there already is no error. */
-  createAccessRules(rules: readonly AccessRule[]): Promise<CommandResult[]>
-  deleteAccessRules(filters: readonly AccessRuleFilter[]): Promise<DeleteAccessRulesResult[]>
+  createAccessRules(rules: readonly AclBinding[]): Promise<CommandResult[]>
+  deleteAccessRules(filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]>
   /** Admits a node, marks it as leaving, cancels that, or removes it. */
   changeMember(change: MemberChange): Promise<MemberResult>
   registerBroker(registration: BrokerImage): Promise<CommandResult>

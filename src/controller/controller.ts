@@ -17,8 +17,8 @@ import type { Voter } from '../base/voter.ts'
 import type { SnapshotInterval } from '../replicated-log/applied-snapshots.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
-import type { AccessRule, AccessRuleFilter } from '../security/acl-binding.ts'
-import { AccessCommands } from './acl-commands.ts'
+import type { AclBinding, AclBindingFilter } from '../security/acl-binding.ts'
+import { AclCommands } from './acl-commands.ts'
 import { decideAlterUsers, SEED_BYTES } from './alter-users.ts'
 import { decideBucketLease } from './change-bucket-lease.ts'
 import {
@@ -32,7 +32,7 @@ import {
   type CreateToken,
   type CreateTopic,
   type CreateTopicResult,
-  type DeleteAccessRulesResult,
+  type DeleteAclsResult,
   type DeleteTopicResult,
   DONE,
   failed,
@@ -104,7 +104,7 @@ export class Controller implements MetadataView {
   readonly #buildOf: BuildOf
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
   readonly #topicCommands: TopicCommands
-  readonly #accessCommands: AccessCommands
+  readonly #accessCommands: AclCommands
   readonly #tokenCommands: TokenCommands
   readonly #reassignments: ReassignmentDriver
   #listeners: readonly ((change: MetadataChange) => void)[] = []
@@ -136,7 +136,7 @@ export class Controller implements MetadataView {
       contextOf: (state) => this.#context(state),
       brokerLayersOf: (state) => this.#configs.layersIn(state),
     })
-    this.#accessCommands = new AccessCommands({
+    this.#accessCommands = new AclCommands({
       rulesMax: () => this.brokerConfigs()['chronik.acls.max'],
       bounds: this.#bounds,
       timers: env.timers,
@@ -332,11 +332,11 @@ export class Controller implements MetadataView {
     return outcome.kind === 'done' ? outcome.response : notDone(outcome)
   }
 
-  createAccessRules(rules: readonly AccessRule[]): Promise<CommandResult[]> {
+  createAccessRules(rules: readonly AclBinding[]): Promise<CommandResult[]> {
     return this.#accessCommands.createAccessRules(rules)
   }
 
-  deleteAccessRules(filters: readonly AccessRuleFilter[]): Promise<DeleteAccessRulesResult[]> {
+  deleteAccessRules(filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
     return this.#accessCommands.deleteAccessRules(filters)
   }
 

@@ -20,7 +20,7 @@ import type { ShareStatePort } from '../protocol/share-state-port.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { Route } from '../replicated-log/partition-router.ts'
 import type { ConsumerGroupDescription } from './consumer/describe.ts'
-import type { GroupShard } from './offsets-partition.ts'
+import type { OffsetsPartition } from './offsets-partition.ts'
 
 export interface GroupRequestContext {
   /** '' when the client gave none. */
@@ -92,7 +92,7 @@ export interface GroupCoordinatorControl {
   /** For ConsumerGroupDescribe. */
   describeConsumerGroup(groupId: string): Promise<ConsumerGroupDescription>
   /** The shard that coordinates the group on this node. The APIs of heartbeat-based groups work on its `host`. */
-  route(groupId: string): Route<GroupShard>
+  route(groupId: string): Route<OffsetsPartition>
   close(): void
 }
 

@@ -4,7 +4,7 @@
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { Group } from './group.ts'
 import type { KeyedRecord, RecordTable, RecordType } from './heartbeat/record-table.ts'
-import type { ShardRecord } from './stored-groups.ts'
+import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 /** An error response. A decision that returns one writes nothing. */
 export class GroupError {
@@ -18,7 +18,7 @@ export class GroupError {
 }
 
 export class GroupBatch {
-  readonly records: ShardRecord[] = []
+  readonly records: OffsetsTopicRecord[] = []
   #group: Group | undefined
   readonly #undo: { readonly table: RecordTable; readonly record: KeyedRecord }[] = []
   readonly #effects: (() => void)[] = []

@@ -7,14 +7,14 @@ import type { Group } from './group.ts'
 import type { GroupHost } from './group-host.ts'
 import { topicIdOf } from './group-records.ts'
 import { offsetTombstone } from './offset-operations.ts'
-import type { ShardRecord } from './stored-groups.ts'
+import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 const CATCH_UP_RETRY_MS = 1_000
 const DROP_RETRY_MS = 10_000
 /** Half of what `appendInPieces` puts in one batch, so that a group's tombstones are rarely split. */
 const FLUSH_RECORDS = 500
 
-export class ShardCleanUp {
+export class GroupCleanup {
   readonly #host: GroupHost
   /** A retry is scheduled, which covers all deleted topics. */
   #dropsAgain = false
@@ -77,7 +77,7 @@ export class ShardCleanUp {
   /** A pending offset keeps its key and its group: the tombstone would delete it too. */
   #expire(): void {
     const { shard, groups, offsets } = this.#host
-    const records: ShardRecord[] = []
+    const records: OffsetsTopicRecord[] = []
     const deleted: Group[] = []
     const flush = (): boolean => {
       if (!shard.appendInPieces(records.splice(0))) return false

@@ -3,7 +3,7 @@
 import { BoundLog } from '../env/bound-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type Route, ShardRouter } from '../replicated-log/partition-router.ts'
+import { type Route, PartitionRouter } from '../replicated-log/partition-router.ts'
 import { ClassicGroup, failedJoin, failedSync } from './classic/classic-group.ts'
 import { describeClassicGroup, type GroupDescription } from './classic/describe.ts'
 import type { CommittedEntry, IsGone } from './committed-offsets.ts'
@@ -37,7 +37,7 @@ import type {
 } from './group-api.ts'
 import { GroupError } from './group-batch.ts'
 import { groupPartition } from './group-partition.ts'
-import { GroupShard } from './offsets-partition.ts'
+import { OffsetsPartition } from './offsets-partition.ts'
 import { commitGroupOffsets } from './offset-commit.ts'
 import { deleteOffsets } from './offset-delete.ts'
 import { fetchOffsets } from './offset-fetch.ts'
@@ -52,16 +52,16 @@ const GROUP_NOT_FOUND_SINCE = 6
 export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
   readonly #options: GroupCoordinatorOptions
   readonly #bounds: BoundLog
-  readonly #shards: ShardRouter<GroupShard>
+  readonly #shards: PartitionRouter<OffsetsPartition>
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
     this.#bounds = new BoundLog(options.env)
     const { env, metadata } = options
     const mayAddGroup = (): boolean => this.#mayAddGroup()
-    this.#shards = new ShardRouter({
+    this.#shards = new PartitionRouter({
       log: env.log,
-      open: (log) => new GroupShard({ ...options, log, mayAddGroup }),
+      open: (log) => new OffsetsPartition({ ...options, log, mayAddGroup }),
       topic: {
         description: 'the offsets topic',
         partitionCount: () => metadata.offsetsPartitionCount(),
@@ -112,7 +112,7 @@ export class GroupCoordinator implements GroupApi, GroupCoordinatorControl {
     return this.#shards.find(groupId)
   }
 
-  route(groupId: string): Route<GroupShard> {
+  route(groupId: string): Route<OffsetsPartition> {
     if (groupId !== '') return this.#shards.route(groupId)
     return { shard: undefined, errorCode: ErrorCode.INVALID_GROUP_ID }
   }

@@ -2,18 +2,18 @@
 // requests, against the state after all pending writes; each response waits until that state is committed.
 
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import type { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import { ClassicGroups } from './classic/classic-groups.ts'
 import type { Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupBatch, GroupError } from './group-batch.ts'
-import type { ShardOffsets } from './offset-operations.ts'
-import type { ShardRecord, StoredGroups } from './stored-groups.ts'
+import type { OffsetOperations } from './offset-operations.ts'
+import type { OffsetsTopicRecord, StoredGroups } from './stored-groups.ts'
 
 export interface GroupHostOptions extends GroupCoordinatorOptions {
-  readonly shard: CoordinatorShard<ShardRecord>
+  readonly shard: CoordinatorPartition<OffsetsTopicRecord>
   readonly stored: StoredGroups
-  readonly offsets: ShardOffsets
+  readonly offsets: OffsetOperations
   /** Whether the node may coordinate one more group. */
   readonly mayAddGroup: () => boolean
 }
@@ -25,7 +25,7 @@ export class GroupHost {
   readonly shareState: GroupHostOptions['shareState']
   readonly shard: GroupHostOptions['shard']
   readonly stored: StoredGroups
-  readonly offsets: ShardOffsets
+  readonly offsets: OffsetOperations
   readonly mayAddGroup: () => boolean
   readonly classic: ClassicGroups
   /** This node's metadata is at least as new as any that an earlier coordinator acted on. */

@@ -13,7 +13,7 @@ import type {
   SyncGroupResponse,
 } from './group-api.ts'
 import type { OffsetRecord } from './group-records.ts'
-import type { ShardRecord } from './stored-groups.ts'
+import type { OffsetsTopicRecord } from './stored-groups.ts'
 
 /** As ListGroups names them. */
 export type GroupType = 'classic' | 'consumer' | 'share'
@@ -59,7 +59,7 @@ export interface Group {
   /** Runs before DeleteGroups writes the tombstones, which it does only on 0, and if the group is still empty. Must not reject. */
   prepareDeletion?(): Promise<ErrorCode>
   /** The records that delete the group, without those of its offsets. */
-  tombstones(): ShardRecord[]
+  tombstones(): OffsetsTopicRecord[]
 
   /** The group is loaded, or its first records are appended: its timers start. */
   start?(): void

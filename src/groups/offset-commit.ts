@@ -12,7 +12,7 @@ import type {
   OffsetCommitResponse,
 } from './group-api.ts'
 import { LINKED_OFFSET_EPOCH } from './group-records.ts'
-import type { GroupShard, OffsetCommit } from './offsets-partition.ts'
+import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
 
 /** The first version of OffsetCommit that names topics by id. */
 const TOPIC_IDS_SINCE = 10
@@ -31,7 +31,7 @@ export interface CommitPath {
 }
 
 export async function commitGroupOffsets(
-  routeOf: () => Route<GroupShard>,
+  routeOf: () => Route<OffsetsPartition>,
   request: OffsetCommitRequest,
   context: GroupRequestContext,
   options: GroupCoordinatorOptions,

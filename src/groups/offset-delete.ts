@@ -3,10 +3,10 @@
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Route } from '../replicated-log/partition-router.ts'
 import type { GroupCoordinatorOptions, OffsetDeleteRequest, OffsetDeleteResponse } from './group-api.ts'
-import type { GroupShard } from './offsets-partition.ts'
+import type { OffsetsPartition } from './offsets-partition.ts'
 
 export async function deleteOffsets(
-  routeOf: () => Route<GroupShard>,
+  routeOf: () => Route<OffsetsPartition>,
   { groupId, topics }: OffsetDeleteRequest,
   { metadata }: GroupCoordinatorOptions,
 ): Promise<OffsetDeleteResponse> {

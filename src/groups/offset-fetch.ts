@@ -6,7 +6,7 @@ import type { Route } from '../replicated-log/partition-router.ts'
 import type { CommittedEntry } from './committed-offsets.ts'
 import type { GroupMetadataPort, GroupRequestContext, OffsetFetchRequest, OffsetFetchResponse } from './group-api.ts'
 import { type OffsetEntry, topicIdOf } from './group-records.ts'
-import type { GroupShard } from './offsets-partition.ts'
+import type { OffsetsPartition } from './offsets-partition.ts'
 
 const TOP_LEVEL_ERROR_SINCE = 2
 const SEVERAL_GROUPS_SINCE = 8
@@ -50,7 +50,7 @@ interface FetchedPartition {
 }
 
 export async function fetchOffsets(
-  routeOf: (groupId: string) => Route<GroupShard>,
+  routeOf: (groupId: string) => Route<OffsetsPartition>,
   request: OffsetFetchRequest,
   { apiVersion }: GroupRequestContext,
   metadata: GroupMetadataPort,
@@ -77,7 +77,7 @@ export async function fetchOffsets(
 }
 
 async function fetchGroup(
-  { shard, errorCode }: Route<GroupShard>,
+  { shard, errorCode }: Route<OffsetsPartition>,
   { groupId, asked, byId, requireStable, memberId, memberEpoch }: Wanted,
   metadata: GroupMetadataPort,
 ): Promise<FetchedGroup> {
@@ -121,7 +121,7 @@ function failedGroup(groupId: string, error: ErrorCode): FetchedGroup {
 }
 
 function committedOf(
-  shard: GroupShard,
+  shard: OffsetsPartition,
   groupId: string,
   asked: readonly AskedTopic[] | undefined,
 ): readonly CommittedEntry[] {

@@ -7,7 +7,7 @@ import { LINKED_OFFSET_EPOCH, type OffsetRecord } from './group-records.ts'
 import { InFlightOffsets, partitionKey } from './in-flight-offsets.ts'
 import { TransactionalOffsets } from './transactional-offsets.ts'
 
-export class ShardOffsets {
+export class OffsetOperations {
   readonly committed = new CommittedOffsets()
   /** Only on the coordinator; every replica has the other two stages. */
   readonly inFlight = new InFlightOffsets()

@@ -3,7 +3,7 @@
 
 import { assert } from '../base/assert.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { type CoordinatorWriteOptions, CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import { type CoordinatorWriteOptions, CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ClassicGroup } from './classic/classic-group.ts'
 import type { CommittedEntry, IsGone } from './committed-offsets.ts'
@@ -11,11 +11,16 @@ import type { ClassicProtocol, CommitClaim, Group } from './group.ts'
 import type { GroupCoordinatorOptions } from './group-api.ts'
 import { GroupHost } from './group-host.ts'
 import type { OffsetRecord } from './group-records.ts'
-import { ShardCleanUp } from './group-cleanup.ts'
-import { offsetTombstone, ShardOffsets } from './offset-operations.ts'
-import { decodeShardRecord, encodeShardRecord, type ShardRecord, StoredGroups } from './stored-groups.ts'
+import { GroupCleanup } from './group-cleanup.ts'
+import { offsetTombstone, OffsetOperations } from './offset-operations.ts'
+import {
+  decodeOffsetsTopicRecord,
+  encodeOffsetsTopicRecord,
+  type OffsetsTopicRecord,
+  StoredGroups,
+} from './stored-groups.ts'
 
-export interface GroupShardOptions extends GroupCoordinatorOptions {
+export interface OffsetsPartitionOptions extends GroupCoordinatorOptions {
   readonly log: ReplicatedLog
   /** Whether the node may coordinate one more group. */
   readonly mayAddGroup: () => boolean
@@ -32,22 +37,22 @@ export interface OffsetCommit extends CommitClaim {
 /** The versions of OffsetCommit (KIP-848) and TxnOffsetCommit (KIP-1319) that know GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
 const NEW_ERRORS_SINCE = { plain: 9, transactional: 6 }
 
-export class GroupShard {
+export class OffsetsPartition {
   readonly host: GroupHost
-  readonly offsets = new ShardOffsets()
+  readonly offsets = new OffsetOperations()
   readonly #stored = new StoredGroups()
-  readonly #shard: CoordinatorShard<ShardRecord>
-  readonly #cleanUp: ShardCleanUp
+  readonly #shard: CoordinatorPartition<OffsetsTopicRecord>
+  readonly #cleanUp: GroupCleanup
 
-  constructor(options: GroupShardOptions) {
+  constructor(options: OffsetsPartitionOptions) {
     const { env, log } = options
-    this.#shard = new CoordinatorShard<ShardRecord>({
+    this.#shard = new CoordinatorPartition<OffsetsTopicRecord>({
       env,
       log,
       commitTimeoutMs: () => options.configs()['offsets.commit.timeout.ms'],
       state: {
-        encode: encodeShardRecord,
-        decode: decodeShardRecord,
+        encode: encodeOffsetsTopicRecord,
+        decode: decodeOffsetsTopicRecord,
         apply: (record, { producerId }) => {
           if (record.type === 'offset') this.offsets.apply(record, producerId)
           else this.#stored.apply(record)
@@ -63,7 +68,7 @@ export class GroupShard {
     })
     const parts = { shard: this.#shard, stored: this.#stored, offsets: this.offsets }
     this.host = new GroupHost({ ...options, ...parts })
-    this.#cleanUp = new ShardCleanUp(this.host)
+    this.#cleanUp = new GroupCleanup(this.host)
     this.#shard.start()
   }
 
@@ -71,12 +76,12 @@ export class GroupShard {
     this.#shard.close()
   }
 
-  /** As CoordinatorShard.unavailable. */
+  /** As CoordinatorPartition.unavailable. */
   get unavailable(): ErrorCode {
     return this.#shard.unavailable
   }
 
-  /** As CoordinatorShard.confirm. */
+  /** As CoordinatorPartition.confirm. */
   confirm(): Promise<ErrorCode> {
     return this.#shard.confirm()
   }
@@ -166,7 +171,7 @@ export class GroupShard {
     return settled
   }
 
-  /** As ShardCleanUp.dropTopics. */
+  /** As GroupCleanup.dropTopics. */
   dropTopics(isGone: IsGone, names?: ReadonlySet<string>): void {
     this.#cleanUp.dropTopics(isGone, names)
   }

@@ -14,7 +14,7 @@ import { type KeyedRecord, RecordTable, type RecordType } from './heartbeat/reco
 import { GROUP_KINDS } from './kinds.ts'
 
 /** Everything in `__consumer_offsets` that this build understands. */
-export type ShardRecord = GroupRecord | KeyedRecord
+export type OffsetsTopicRecord = GroupRecord | KeyedRecord
 
 export type StoredGroup =
   | { readonly kind: 'classic'; readonly metadata: GroupMetadata }
@@ -29,14 +29,14 @@ const RECORD_TYPES: ReadonlyMap<number, KnownType> = new Map(
   GROUP_KINDS.flatMap((kind) => kind.recordTypes.map((type) => [type.id, { kind, type }] as const)),
 )
 
-export function encodeShardRecord(record: ShardRecord): KeyValue {
+export function encodeOffsetsTopicRecord(record: OffsetsTopicRecord): KeyValue {
   if (record.type !== 'keyed') return encodeGroupRecord(record)
   const { recordType, group, subject, value } = record
   return { key: recordType.encodeKey(group, subject), value: value === null ? null : recordType.encodeValue(value) }
 }
 
 /** Undefined for a record type that is not known here. Throws ProtocolError on a malformed record. */
-export function decodeShardRecord(record: Pick<LogRecord, 'key' | 'value'>): ShardRecord | undefined {
+export function decodeOffsetsTopicRecord(record: Pick<LogRecord, 'key' | 'value'>): OffsetsTopicRecord | undefined {
   const decoded = decodeGroupRecord(record)
   if (decoded.type !== 'other') return decoded
   const { key, value } = record

@@ -11,7 +11,7 @@ import type { TransactionalAppender, VerifiedJoin } from '../replicated-log/tran
 import { checkLevel } from './feature-level.ts'
 import type { GroupRequestContext, OffsetCommitResponse } from './group-api.ts'
 import { groupPartition } from './group-partition.ts'
-import type { GroupShard, OffsetCommit } from './offsets-partition.ts'
+import type { OffsetsPartition, OffsetCommit } from './offsets-partition.ts'
 import { appendOffsets, catchUpForCommit, needsCatchUp, refusedCommit } from './offset-commit.ts'
 
 export type TxnOffsetCommitRequest = RequestOf<typeof txnOffsetCommit>
@@ -29,7 +29,7 @@ const IMPLICIT_JOIN_SINCE = 5
 export const TXN_OFFSET_TOPIC_IDS_SINCE = 6
 
 export async function commitTransactionalOffsets(
-  shard: GroupShard,
+  shard: OffsetsPartition,
   request: TxnOffsetCommitRequest,
   context: GroupRequestContext,
   port: OffsetsTransactionPort,
@@ -77,7 +77,7 @@ interface JoinedTransaction {
 }
 
 async function appendInTransaction(
-  shard: GroupShard,
+  shard: OffsetsPartition,
   commit: OffsetCommit,
   { request: { producerId, producerEpoch }, appender, join }: JoinedTransaction,
 ): Promise<ErrorCode> {

@@ -1,6 +1,6 @@
 // A running link (decision 0052): the record path, and loops that discover topics, copy group offsets, and store progress and problems.
 
-import { Waiting } from '../backup/waiting.ts'
+import { Condition } from '../backup/waiting.ts'
 import { Level } from '../base/format-level.ts'
 import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
 import { allCommitted, type CommittedOfGroup } from '../client/admin/all-offsets.ts'
@@ -42,7 +42,7 @@ export class LinkRun {
   readonly #options: DiscoveryOptions
   readonly #discovery: TopicDiscovery
   readonly #quietLog: QuietLog
-  readonly #waiting = new Waiting()
+  readonly #waiting = new Condition()
   readonly #end = Promise.withResolvers<void>()
   #unreadableGroups = new Map<string, string>()
   /** The groups with offsets in linked topics, as last read. */

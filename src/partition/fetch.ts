@@ -4,7 +4,7 @@
 import type { LeaderEpoch, NodeId, Offset } from '../base/brand.ts'
 import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { AbortedRange, OlderRecords } from '../replicated-log/remote-log.ts'
+import type { AbortedRange, RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { ReadRequest, StoredBytes } from '../storage/store.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
@@ -51,7 +51,7 @@ export interface FetchAnswer {
    * Reads what is not on this disk any more; it may take long, and never rejects. The answer has no records then, though there are some: a
    * client that is given it asks for the same again.
    */
-  readonly readElsewhere?: (bounds: FetchBounds) => Promise<FetchAnswer>
+  readonly readRemote?: (bounds: FetchBounds) => Promise<FetchAnswer>
   /** The client's log split from ours: the last epoch both may share, and where it ends here (KIP-595's Fetch v12). */
   readonly diverging: { readonly epoch: LeaderEpoch; readonly endOffset: Offset } | undefined
   /** The client is to fetch from this follower instead (KIP-392); the answer has no records. */
@@ -69,7 +69,7 @@ const NONE_OFFSET = asOffset(-1)
 /** What a partition reads from. */
 export interface ReadableRecords {
   readonly log: ReadableLog
-  readonly older: OlderRecords | undefined
+  readonly older: RemoteLog | undefined
   readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load' | 'abortedOf'>
 }
 
@@ -181,7 +181,7 @@ const readOf = (log: ReadableLog, request: BoundedRequest): ReadRequest => ({
 function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unknown): FetchAnswer {
   const { log, older } = records
   if (!isElsewhere(error) || older === undefined) return failedFetch(readError(log, asked, error))
-  const readElsewhere = async (bounds: FetchBounds): Promise<FetchAnswer> => {
+  const readRemote = async (bounds: FetchBounds): Promise<FetchAnswer> => {
     const request = { ...asked, ...bounds }
     try {
       const stored = await readOlder({ log, older }, readOf(log, request))
@@ -190,7 +190,7 @@ function unreadable(records: ReadableRecords, asked: BoundedRequest, error: unkn
       return failedFetch(readError(log, request, failure))
     }
   }
-  return { ...answer(records, undefined), readElsewhere }
+  return { ...answer(records, undefined), readRemote }
 }
 
 function answerWith(

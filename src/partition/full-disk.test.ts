@@ -6,7 +6,7 @@ import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import type { TierState } from '../base/tier-state.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import { RaftLogHost } from '../replicated-log/raft-log-host.ts'
 import { aloneIn } from '../replicated-log/testing/alone.ts'
 import { MultiRaft } from '../replication/multiraft.ts'
@@ -19,10 +19,10 @@ import { batchOf, fixture, request } from './testing/fixture.ts'
 const BATCH_BYTES = 1500
 const VALUE = 'v'.repeat(BATCH_BYTES)
 
-class Bucket implements OlderRecords {
+class Bucket implements RemoteLog {
   state: TierState | undefined
   abortedIn = () => Promise.resolve([])
-  verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
+  verifiedUpTo: RemoteLog['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
   read = () => Promise.reject(new Error('nobody reads here'))
   seekTimestamp = () => Promise.reject(new Error('nobody reads here'))
   oldest = () => Promise.resolve([])

@@ -75,7 +75,7 @@ export class LinkedLog {
   forgetCopiedProducers(): void {
     const { link, index, log, producers } = this.#options
     const state = link()
-    if (state?.phase !== LinkPhase.promoted || !producers.inStep) return
+    if (state?.phase !== LinkPhase.promoted || !producers.isLoaded) return
     const end = state.partitions.get(index)?.end ?? 0
     if (log.logEnd.offset >= end) producers.state.forgetBelow(end)
   }
@@ -87,7 +87,7 @@ export class LinkedLog {
     const unready = await this.#prepare(write, catchUp)
     if (unready !== ErrorCode.NONE) return linkedFailure(unready)
     if (hasTimedOut()) return linkedFailure(ErrorCode.REQUEST_TIMED_OUT)
-    if (log.role.kind !== 'leader' || log.role.epoch !== epoch || log.handsOver || !producers.inStep) {
+    if (log.role.kind !== 'leader' || log.role.epoch !== epoch || log.handsOver || !producers.isLoaded) {
       return linkedFailure(ErrorCode.NOT_LEADER_OR_FOLLOWER)
     }
     if (this.isFenced(write)) return linkedFailure(ErrorCode.FENCED_STATE_EPOCH)
@@ -127,7 +127,7 @@ export class LinkedLog {
       if (!(await catchUp())) return ErrorCode.REQUEST_TIMED_OUT
       this.#syncedEpoch = epoch
     }
-    if (!producers.inStep) await producers.settled()
+    if (!producers.isLoaded) await producers.settled()
     // Without an append to commit, a replaced leader would report a stale log end (law R9).
     const appends = write.records !== null && write.at === log.logEnd.offset
     return appends ? ErrorCode.NONE : barrierErrorCode(await log.readBarrier())

@@ -6,7 +6,7 @@ import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import * as header from '../records/batch-header.ts'
 import { recordsWithoutHeaders } from '../records/read.ts'
-import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { barrierErrorCode, storeErrorCode } from './errors.ts'
 import { checkLeader } from './leader-check.ts'
@@ -49,7 +49,7 @@ const NO_OFFSET = asOffset(-1)
 /** What a partition looks through. */
 export interface SearchableRecords {
   readonly log: ReplicatedLog
-  readonly older: OlderRecords | undefined
+  readonly older: RemoteLog | undefined
   /** `remote.storage.enable` */
   readonly isTiered: boolean
   readonly stable: Pick<StableRecords, 'readableEnd' | 'hasFailed' | 'load'>

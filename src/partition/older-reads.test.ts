@@ -10,7 +10,7 @@ import { type StoredBytes, StoreError } from '../storage/store.ts'
 import type { FetchAnswer } from './fetch.ts'
 import { at, errorOf, produced, values } from './testing/asking.ts'
 import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
-import { OlderDouble } from './testing/fake-remote-log.ts'
+import { FakeRemoteLog } from './testing/fake-remote-log.ts'
 
 /** Ten records, one in each batch; those below 6 are in the store, and those below 4 nowhere else. */
 async function tiered() {
@@ -21,7 +21,7 @@ async function tiered() {
     const timestampsMs = [NOW_MS + (i === 1 ? 1 : i - 20)]
     await produced(writer, batchOf([`${i}`], { timestampsMs })).completed
   }
-  const older = new OlderDouble(log, asOffset(6))
+  const older = new FakeRemoteLog(log, asOffset(6))
   const { partition } = fixture({ log, older, config: { 'remote.storage.enable': true } })
   assert.ok(await log.release(asOffset(4)))
   return { log, older, partition }
@@ -31,10 +31,10 @@ async function elsewhere(
   answer: FetchAnswer | Promise<FetchAnswer>,
   bounds = { maxBytes: 1 << 20, minOneBatch: true },
 ): Promise<FetchAnswer> {
-  const { error, records, highWatermark, readElsewhere } = await answer
+  const { error, records, highWatermark, readRemote } = await answer
   assert.deepEqual([error, records, highWatermark], [ErrorCode.NONE, undefined, 10])
-  assert.ok(readElsewhere !== undefined, 'it is said to be here')
-  return readElsewhere(bounds)
+  assert.ok(readRemote !== undefined, 'it is said to be here')
+  return readRemote(bounds)
 }
 
 test('what the disk let go of is read elsewhere, up to where the disk goes on', async () => {

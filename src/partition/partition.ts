@@ -10,7 +10,7 @@ import type { Env } from '../env/env.ts'
 import type { Limiter } from '../env/limiter.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import type { AbortedRange, OlderRecords } from '../replicated-log/remote-log.ts'
+import type { AbortedRange, RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog, Role } from '../replicated-log/replicated-log.ts'
 import { appendRestored, type RestoredRecords } from './append-restored.ts'
 import { barrierErrorCode, commitErrorCode } from './errors.ts'
@@ -55,7 +55,7 @@ export interface PartitionOptions {
   /** Of the formats that may be in this node's data directory. */
   readonly formatLevel: () => number
   /** What of the log is in the object store; absent where this node has none. */
-  readonly older?: OlderRecords
+  readonly older?: RemoteLog
   /** The topic's cluster link, from this node's current metadata. */
   readonly link?: () => TopicLink | undefined
 }
@@ -65,7 +65,7 @@ export class Partition {
   readonly topicId: string
   readonly index: number
   readonly log: ReplicatedLog
-  readonly older: OlderRecords | undefined
+  readonly older: RemoteLog | undefined
   config: TopicConfigs
   readonly producers: ProducerTracker
   readonly transactions: PartitionTransactions
@@ -131,7 +131,7 @@ export class Partition {
         return end === undefined ? end : asOffset(Math.min(end, index.firstOpenOffset ?? end))
       },
       abortedIn: (from, to) => stable.abortedIn(from, to),
-      isRemembered: (producerId, offset) => !producers.inStep || producers.state.remembers(producerId, offset),
+      isRemembered: (producerId, offset) => !producers.isLoaded || producers.state.remembers(producerId, offset),
       onCompacted: (end, abortsKept) => index.onCompacted(end, abortsKept),
     })
     this.#stopObserving = this.#observe()

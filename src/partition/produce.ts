@@ -215,7 +215,7 @@ function checkProducer(
   const { producers } = target
   if (producerIdAt(records, 0) < 0) return undefined
   // The client refreshes its metadata and comes again.
-  if (!producers.inStep) {
+  if (!producers.isLoaded) {
     return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'producer state is still being loaded')
   }
   const outside = checkTransaction(target, records, join)

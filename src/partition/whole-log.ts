@@ -2,14 +2,14 @@
 // store, up to where the disk goes on.
 
 import { asOffset, type Offset } from '../base/brand.ts'
-import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { type ReadRequest, StoreError, type StoredBytes } from '../storage/store.ts'
 
 export interface WholeLog {
   readonly log: Pick<ReplicatedLog, 'localStart' | 'read'>
   /** Undefined: all there is is on this disk. */
-  readonly older: OlderRecords | undefined
+  readonly older: RemoteLog | undefined
 }
 
 type SeekableLog = Pick<ReplicatedLog, 'id' | 'logStart' | 'seekTimestamp'>
@@ -26,7 +26,7 @@ export async function readAnywhere({ log, older }: WholeLog, request: ReadReques
 
 /** What the log said `not-local` to: perhaps only a moment ago it was here. */
 export async function readOlder(
-  { log, older }: WholeLog & { readonly older: OlderRecords },
+  { log, older }: WholeLog & { readonly older: RemoteLog },
   request: ReadRequest,
 ): Promise<StoredBytes> {
   const below = asOffset(Math.min(request.below, Math.max(log.localStart, request.from + 1)))

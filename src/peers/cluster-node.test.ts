@@ -87,7 +87,7 @@ class Member {
   /** Whether it is fit to lead, takes replicas, and may lead. */
   says(node: typeof ONE): boolean[] {
     const { cluster } = this
-    return [cluster.isFit(node), cluster.takesReplicas(node), cluster.mayLead(node)]
+    return [cluster.isLeaderEligible(node), cluster.takesReplicas(node), cluster.mayLead(node)]
   }
 }
 

@@ -326,7 +326,7 @@ export class ClusterNode {
   }
 
   /** Fit to take a leadership: up, its disk answers and has room (law R8). */
-  isFit(node: NodeId): boolean {
+  isLeaderEligible(node: NodeId): boolean {
     if (node === this.nodeId) return this.#diskHealth?.mayTakeOver ?? true
     return this.isUp(node) && (this.#diskHealth?.mayPeerTakeOver(node) ?? true)
   }
@@ -340,7 +340,7 @@ export class ClusterNode {
   }
 
   mayLead(node: NodeId): boolean {
-    return this.isFit(node) && this.takesReplicas(node)
+    return this.isLeaderEligible(node) && this.takesReplicas(node)
   }
 
   get leaves(): boolean {

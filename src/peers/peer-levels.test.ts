@@ -11,7 +11,7 @@ import { ManualTimers, settled } from './testing/manual-timers.ts'
 const PEER = asNodeId(2)
 
 /** One node that asks, and what the other one answers to its questions, in turn. */
-class Asker {
+class Requester {
   readonly timers = new ManualTimers()
   readonly answers: (() => Promise<Uint8Array>)[] = []
   asked = 0
@@ -39,7 +39,7 @@ const LAST_CALL = `010002${'0018'}`
 const fails = (message: string) => () => Promise.reject(new CallError(message))
 
 test('a build says its levels and its version', async () => {
-  const one = new Asker()
+  const one = new Requester()
   const answer = await one.handler?.(PEER, new Uint8Array())
   assert.ok(answer !== undefined)
   assert.equal(
@@ -61,7 +61,7 @@ test('a build says its levels and its version', async () => {
 })
 
 test('a later build may say more', async () => {
-  const one = new Asker()
+  const one = new Requester()
   const later = Buffer.from(`0003${'0002'}${'0007'}02${hex('9')}${'0000000000000064'}00ffff`, 'hex')
   one.answers.push(() => Promise.resolve(later))
   one.levels.peerUp(PEER)
@@ -70,7 +70,7 @@ test('a later build may say more', async () => {
 })
 
 test('a build that does not say for how long it has known its levels has known them since it was asked', async () => {
-  const one = new Asker()
+  const one = new Requester()
   const short = Buffer.from(`0000${'0001'}${'0002'}02${hex('9')}00`, 'hex')
   one.answers.push(() => Promise.resolve(short))
   one.levels.peerUp(PEER)
@@ -79,7 +79,7 @@ test('a build that does not say for how long it has known its levels has known t
 })
 
 test('who never heard of the question knows the first level; any other failure says nothing', async () => {
-  const one = new Asker()
+  const one = new Requester()
   one.answers.push(fails('node 2 did not answer within 1000 ms'), fails('too many calls in work'))
   one.answers.push(fails('this node is closing'), fails('no method 12 here yet'))
   one.levels.peerUp(PEER)
@@ -98,7 +98,7 @@ test('who never heard of the question knows the first level; any other failure s
 })
 
 test('what a process said does not count for the next one', async () => {
-  const one = new Asker()
+  const one = new Requester()
   one.answers.push(fails('no method 12 here yet'))
   one.levels.peerUp(PEER)
   await settled()
@@ -116,7 +116,7 @@ test('what a process said does not count for the next one', async () => {
 })
 
 test('a process that is gone, or whose successor is up, is asked no more; nor is any once the node closes', async () => {
-  const one = new Asker()
+  const one = new Requester()
   const failure = 'too many calls in work'
   one.answers.push(fails(failure))
   one.levels.peerUp(PEER)

@@ -7,7 +7,7 @@ import type { Logger } from '../env/env.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { buildBatch } from '../records/build.ts'
-import { CoordinatorShard, type CoordinatorState } from './coordinator-partition.ts'
+import { CoordinatorPartition, type CoordinatorState } from './coordinator-partition.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 import { VirtualTime } from './testing/virtual-time.ts'
 
@@ -32,7 +32,7 @@ function shardOver(log: ReplicatedLogDouble) {
     resign: () => events.push('resigns'),
   }
   const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
-  const shard = new CoordinatorShard({ env, log, state, commitTimeoutMs: () => 5_000 })
+  const shard = new CoordinatorPartition({ env, log, state, commitTimeoutMs: () => 5_000 })
   shard.start()
   return { shard, time, words, events }
 }

@@ -44,7 +44,7 @@ export interface CoordinatorState<Entry> {
   resign(): void
 }
 
-export interface CoordinatorShardOptions<Entry> {
+export interface CoordinatorPartitionOptions<Entry> {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
   readonly state: CoordinatorState<Entry>
@@ -86,8 +86,8 @@ const BATCH_BYTES_MAX = 16 * 1024 * 1024
 /** In a batch that nobody waits for, so that it does not hold up those of clients. */
 const PIECE_ENTRIES_MAX = 1000
 
-export class CoordinatorShard<Entry> {
-  readonly #options: CoordinatorShardOptions<Entry>
+export class CoordinatorPartition<Entry> {
+  readonly #options: CoordinatorPartitionOptions<Entry>
   readonly #applied: AppliedLog<Replayed<Entry>>
   readonly #deadlines: CommitDeadlines
   readonly #timers = new Set<Timer>()
@@ -95,7 +95,7 @@ export class CoordinatorShard<Entry> {
   readonly #lastWrites = new Map<string, PendingWrite>()
   #lastWrite: PendingWrite | undefined
 
-  constructor(options: CoordinatorShardOptions<Entry>) {
+  constructor(options: CoordinatorPartitionOptions<Entry>) {
     const { env, log, state } = options
     this.#options = options
     this.#deadlines = new CommitDeadlines(env.clock, env.timers)

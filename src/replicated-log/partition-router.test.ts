@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Logger } from '../env/env.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
-import { type RoutedShard, ShardRouter } from './partition-router.ts'
+import { type RoutedPartition, PartitionRouter } from './partition-router.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 
-class Shard implements RoutedShard {
+class Shard implements RoutedPartition {
   unavailable: ErrorCode = ErrorCode.NONE
   closed = false
   close(): void {
@@ -21,7 +21,7 @@ function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
   const warnings: string[] = []
   const warn = (message: string): number => warnings.push(message)
   const log: Logger = { debug: warn, info: warn, warn, error: warn, child: () => log }
-  const router = new ShardRouter({
+  const router = new PartitionRouter({
     log,
     open: () => new Shard(),
     topic: {

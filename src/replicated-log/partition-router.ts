@@ -6,7 +6,7 @@ import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
 /** What the router must know of a shard. */
-export interface RoutedShard {
+export interface RoutedPartition {
   /** 0 while this node answers for the shard, otherwise what clients are told. */
   readonly unavailable: ErrorCode
   close(): void
@@ -25,7 +25,7 @@ export interface FoundPartition {
   readonly partition: number
 }
 
-export interface ShardRouterOptions<Shard> {
+export interface PartitionRouterOptions<Shard> {
   readonly log: Logger
   readonly open: (log: ReplicatedLog) => Shard
   readonly topic: {
@@ -39,12 +39,12 @@ export interface ShardRouterOptions<Shard> {
   }
 }
 
-export class ShardRouter<Shard extends RoutedShard> {
-  readonly #options: ShardRouterOptions<Shard>
+export class PartitionRouter<Shard extends RoutedPartition> {
+  readonly #options: PartitionRouterOptions<Shard>
   readonly #shards = new Map<number, Shard>()
   #closed = false
 
-  constructor(options: ShardRouterOptions<Shard>) {
+  constructor(options: PartitionRouterOptions<Shard>) {
     this.#options = options
   }
 

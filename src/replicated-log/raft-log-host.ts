@@ -64,8 +64,8 @@ export class RaftLogHost implements LogHost {
     return this.#node.inSync(id, replicas)
   }
 
-  isFit(node: NodeId): boolean {
-    return this.#node.cluster.isFit(node)
+  isLeaderEligible(node: NodeId): boolean {
+    return this.#node.cluster.isLeaderEligible(node)
   }
 
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome> {

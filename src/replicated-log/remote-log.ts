@@ -12,7 +12,7 @@ export interface AbortedRange {
   readonly lastOffset: Offset
 }
 
-export interface OlderRecords {
+export interface RemoteLog {
   /** Undefined: nothing of this log is elsewhere. */
   readonly state: TierState | undefined
   /**

@@ -184,7 +184,7 @@ export interface LogHost {
   /** Those of the replicas that are in sync with the leader (replica.lag.time.max.ms), as far as known here. */
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[]
   /** Fit to take a leadership: up, its disk answers and has room (law R8). */
-  isFit(node: NodeId): boolean
+  isLeaderEligible(node: NodeId): boolean
   /** Hands the log's leadership over, wherever it is; resolves when that is done or has failed, within some seconds. */
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome>
   /** How far the log's voters are, as its leader knows it; undefined: nobody is known to lead, or it does not answer. */

@@ -117,7 +117,7 @@ export class MultiRaft implements GroupNode {
       get: (id: LogId) => this.#groups.get(id),
       groups: () => this.#groups.values(),
       leaderOf: (id: LogId) => this.leaderOf(id),
-      isFit: (peer: NodeId) => cluster.isFit(peer),
+      isLeaderEligible: (peer: NodeId) => cluster.isLeaderEligible(peer),
     }
     this.#transfers = new LeaderTransfers({ ...shared, ...groups })
     this.#quorums = new QuorumDescriptions({ ...shared, ...groups })

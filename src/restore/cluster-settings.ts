@@ -1,7 +1,7 @@
 // What belongs to no topic: users, access rules, quotas, and what holds for all nodes. What the cluster has already stays as it is.
 
 import { topicConfigs } from '../base/config/topic-configs.ts'
-import { addAccessRules } from '../client/admin/acls.ts'
+import { addAcls } from '../client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../client/admin/configs.ts'
 import { alterQuotas, listQuotas } from '../client/admin/quotas.ts'
 import { atController } from '../client/admin/topics.ts'
@@ -138,7 +138,7 @@ async function restoreRules(cluster: Cluster, { accessRules }: Settings, leftOut
   const rules = [...accessRules]
   if (rules.length === 0) return 0
   try {
-    await addAccessRules(cluster, rules)
+    await addAcls(cluster, rules)
     return rules.length
   } catch (error) {
     if (!(error instanceof KafkaError) || error.error !== 'SECURITY_DISABLED') throw error

@@ -6,9 +6,9 @@ import { deleteRecordsBefore } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { findOffsets } from '../client/partition-offsets.ts'
 import { findProducers } from '../client/transactions/admin-transactions.ts'
-import type { FilledPartition } from './partition-restore.ts'
+import type { PartitionRestore } from './partition-restore.ts'
 import type { GroupPositions } from './group-positions.ts'
-import { findMade, giveFree } from './made-topics.ts'
+import { findMade, markRestored } from './made-topics.ts'
 import { TopicNotRestored } from './restore-failures.ts'
 
 /** A topic has something else than the backup. */
@@ -19,7 +19,7 @@ class DifferentTopic extends TopicNotRestored {
 export interface FilledTopic {
   readonly name: string
   readonly formerId: string
-  readonly partitions: readonly FilledPartition[]
+  readonly partitions: readonly PartitionRestore[]
 }
 
 /** A transaction that has records but no marker in this partition of the backup. */
@@ -65,13 +65,13 @@ export async function finishTopic(
     partitions.map(({ end }) => end),
   )
   const open = await openTransactionsIn(cluster, partitions)
-  await giveFree(cluster, name)
+  await markRestored(cluster, name)
   return open
 }
 
 async function openTransactionsIn(
   cluster: Cluster,
-  partitions: readonly FilledPartition[],
+  partitions: readonly PartitionRestore[],
 ): Promise<readonly AbortedAtRestore[]> {
   const asked = partitions
     .filter(({ isTransactional }) => isTransactional)

@@ -107,7 +107,7 @@ async function makeSome(
 }
 
 /** From here on it is a topic like others. */
-export async function giveFree(cluster: Cluster, name: string): Promise<void> {
+export async function markRestored(cluster: Cluster, name: string): Promise<void> {
   await alterConfig(cluster, { type: 'topic', name }, { [RESTORING]: null })
 }
 

@@ -19,7 +19,7 @@ import {
 import { fillerBatch } from '../records/filler.ts'
 import { setProducer } from '../records/rewrite.ts'
 import { DamagedPiece } from './batch-cut.ts'
-import { FilledPartition } from './partition-restore.ts'
+import { PartitionRestore } from './partition-restore.ts'
 
 interface Given {
   readonly from: number
@@ -30,14 +30,14 @@ interface Given {
 function partitionOf(
   given: readonly Given[],
   { logStart = 0, next = 0, level = Level.WIDE_BATCH_HEADERS as number } = {},
-): FilledPartition {
+): PartitionRestore {
   const pieces = given.map(({ from, to, batches }) => {
     const bytes = Buffer.concat(batches)
     const place = { object: 'a chunk', at: 0, crc: 0, maxTimestampMs: 0, isTransactional: false }
     return { piece: { ...place, from, to, bytes: bytes.length }, bytes }
   })
   const end = Math.max(next, given.at(-1)?.to ?? 0)
-  const partition = new FilledPartition(
+  const partition = new PartitionRestore(
     { topic: 'orders', partition: 0 },
     { topicId: 'id', partition: 0, logStart, next: end, pieces: pieces.map(({ piece }) => piece) },
     level,
@@ -48,7 +48,7 @@ function partitionOf(
 }
 
 /** Sends everything, so many bytes at a time; returns the batches with records, as `first-last`. */
-function sendAll(partition: FilledPartition, bytesMax: number): { sent: string[]; batches: number } {
+function sendAll(partition: PartitionRestore, bytesMax: number): { sent: string[]; batches: number } {
   const sent: string[] = []
   let batches = 0
   for (let next = 0; !partition.isFull;) {

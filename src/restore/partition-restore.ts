@@ -10,7 +10,7 @@ import { BatchCut, type CutBatches, type ReadPiece } from './batch-cut.ts'
 
 type Contents = Omit<PartitionPieces, 'beforeLosses'>
 
-export class FilledPartition {
+export class PartitionRestore {
   readonly topic: string
   readonly partition: number
   /** Undefined: it never had a record. */

@@ -5,9 +5,9 @@ import { crc32c } from '../base/crc32c.ts'
 import type { PlacedPiece } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
 import { damaged, isBackupDamage } from '../backup/object-end.ts'
-import { Waiting } from '../backup/waiting.ts'
+import { Condition } from '../backup/waiting.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
-import type { FilledPartition } from './partition-restore.ts'
+import type { PartitionRestore } from './partition-restore.ts'
 
 const READS_AT_ONCE = 8
 /** Reading so much in vain costs less than another request. */
@@ -24,12 +24,12 @@ export interface PieceReaderOptions {
 
 interface WantedPiece {
   readonly piece: PlacedPiece
-  readonly partition: FilledPartition
+  readonly partition: PartitionRestore
 }
 
 export class PieceReader {
   readonly #options: PieceReaderOptions
-  readonly #changed = new Waiting()
+  readonly #changed = new Condition()
   #held = 0
   #isClosed = false
 
@@ -51,12 +51,12 @@ export class PieceReader {
 
   /** Gives each partition what it misses, and calls back when one got something, or can't. Throws ObjectStoreError. */
   async read(
-    partitions: readonly FilledPartition[],
-    onTaken: (partition: FilledPartition) => void,
-    onDamaged: (partition: FilledPartition, error: Error) => void,
+    partitions: readonly PartitionRestore[],
+    onTaken: (partition: PartitionRestore) => void,
+    onDamaged: (partition: PartitionRestore, error: Error) => void,
   ): Promise<void> {
     const left = new Map(partitions.map((one) => [one, one.missing.length]))
-    const end = (partition: FilledPartition): void => {
+    const end = (partition: PartitionRestore): void => {
       partition.endRead()
       onTaken(partition)
     }
@@ -115,7 +115,7 @@ function checked(content: Uint8Array, piece: PlacedPiece, start: number): Uint8A
 }
 
 /** In the order in which the backup was written, which is that of each partition's pieces too. */
-function* rangesOf(partitions: readonly FilledPartition[]): Generator<readonly WantedPiece[]> {
+function* rangesOf(partitions: readonly PartitionRestore[]): Generator<readonly WantedPiece[]> {
   const wanted = partitions
     .flatMap((partition) => partition.missing.map((piece) => ({ piece, partition })))
     .toSorted(({ piece: a }, { piece: b }) => (a.object === b.object ? a.at - b.at : a.object < b.object ? -1 : 1))

@@ -7,7 +7,7 @@ import { findOffsets } from '../client/partition-offsets.ts'
 import { retrying } from '../client/retrying.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { ChosenTopic } from './chosen-topics.ts'
-import { FilledPartition } from './partition-restore.ts'
+import { PartitionRestore } from './partition-restore.ts'
 import { type AbortedAtRestore, type FilledTopic, finishTopic } from './finish-topic.ts'
 import type { GroupPositions } from './group-positions.ts'
 import { PieceReader, type PieceReaderOptions } from './piece-reader.ts'
@@ -36,10 +36,10 @@ interface TopicOfRound extends FilledTopic {
   left: number
 }
 
-export class FilledRound {
+export class RestoreBatch {
   readonly #options: RoundOptions
   readonly #topics = new Map<string, TopicOfRound>()
-  readonly #full = new Set<FilledPartition>()
+  readonly #full = new Set<PartitionRestore>()
   readonly #reader: PieceReader
   readonly #sender: RestoreSender
   readonly #finishing = new Limiter(FINISHED_AT_ONCE)
@@ -74,7 +74,7 @@ export class FilledRound {
     for (const { name, formerId, partitions: count } of topics) {
       const partitions = Array.from({ length: count }, (_, partition) => {
         const place = placeKey({ topicId: formerId, partition })
-        return new FilledPartition({ topic: name, partition }, pieces.get(place), this.#options.level)
+        return new PartitionRestore({ topic: name, partition }, pieces.get(place), this.#options.level)
       })
       this.#topics.set(name, { name, formerId, partitions, left: count })
     }
@@ -114,7 +114,7 @@ export class FilledRound {
    * The plan sees only the backup's index. That says nothing of timestamps, and a backup process of version 0.2.0 that outlived its
    * cluster's upgrade has not marked transactional pieces.
    */
-  #send(partition: FilledPartition): void {
+  #send(partition: PartitionRestore): void {
     const { topic, isTransactional, needsWideTimestamps } = partition
     const requirements = [
       ...(isTransactional ? [transactionsIn(topic)] : []),
@@ -125,13 +125,13 @@ export class FilledRound {
     this.#sender.wake(partition)
   }
 
-  async #findEnds(partitions: readonly FilledPartition[]): Promise<void> {
+  async #findEnds(partitions: readonly PartitionRestore[]): Promise<void> {
     const asked = partitions.map(({ topic, partition }) => ({ topic, partition, at: 'end' as const }))
     const ends = await findOffsets(this.#options.cluster, asked)
     for (const [i, partition] of partitions.entries()) partition.reached(ends[i]!.offset)
   }
 
-  #isFull(partition: FilledPartition): void {
+  #isFull(partition: PartitionRestore): void {
     const topic = this.#topics.get(partition.topic)
     if (topic === undefined || partition.isAbandoned || this.#full.has(partition)) return
     this.#full.add(partition)

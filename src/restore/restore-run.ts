@@ -10,7 +10,7 @@ import type { Sealer } from '../security/sealed.ts'
 import { type ChosenTopic, type TopicChoice, withConfigs } from './chosen-topics.ts'
 import { keepProducerIds, type RestoredSettings, restoreAccess, restoreConfigs } from './cluster-settings.ts'
 import { EffectiveConfigs } from './effective-configs.ts'
-import { FilledRound } from './restore-batch.ts'
+import { RestoreBatch } from './restore-batch.ts'
 import type { AbortedAtRestore } from './finish-topic.ts'
 import { restoreGroupConfigs } from './group-configs.ts'
 import { GroupPositions } from './group-positions.ts'
@@ -77,7 +77,7 @@ export class RestoreRun {
   readonly #persisting: Persisting
   readonly #aborted: AbortedAtRestore[] = []
   readonly #failures: RestoreFailure[] = []
-  #round: FilledRound | undefined
+  #round: RestoreBatch | undefined
   #reason: RestoreEnded | undefined
   #topicsDone = 0
   #topics = 0
@@ -178,7 +178,7 @@ export class RestoreRun {
 
   async #fill(topics: readonly ChosenTopic[], { begun, level }: RestorePlan, positions: GroupPositions): Promise<void> {
     const { cluster, backup, store, memoryBytes = MEMORY_BYTES } = this.#options
-    const round = new FilledRound({
+    const round = new RestoreBatch({
       cluster,
       store,
       memoryBytes,

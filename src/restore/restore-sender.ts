@@ -8,7 +8,7 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ResponseOf } from '../protocol/message.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import type { CutBatches } from './batch-cut.ts'
-import type { FilledPartition } from './partition-restore.ts'
+import type { PartitionRestore } from './partition-restore.ts'
 import { RecordSender, type CutWrites } from './record-sender.ts'
 
 const PARTITION_BYTES = 1024 * 1024
@@ -22,25 +22,25 @@ interface RestoreHost {
   /** This many of the bytes that were read are in the log. */
   release(bytes: number): void
   /** The log is complete. */
-  full(partition: FilledPartition): void
+  full(partition: PartitionRestore): void
   /** A write failed with a retriable error. */
   delayed(error: KafkaError): void
   /** An error that no retry can fix. `partition`: it concerns only this one. */
-  failed(error: unknown, partition?: FilledPartition): void
+  failed(error: unknown, partition?: PartitionRestore): void
 }
 
 type Result = ResponseOf<typeof produce>['responses'][number]['partitionResponses'][number]
 
 export class RestoreSender {
   readonly #host: RestoreHost
-  readonly #sender: RecordSender<FilledPartition, Result>
+  readonly #sender: RecordSender<PartitionRestore, Result>
   /** On the monotonic clock. */
-  readonly #failingSinceMs = new Map<FilledPartition, number>()
-  readonly #leaderlessSinceMs = new Map<FilledPartition, number>()
+  readonly #failingSinceMs = new Map<PartitionRestore, number>()
+  readonly #leaderlessSinceMs = new Map<PartitionRestore, number>()
 
   constructor(host: RestoreHost) {
     this.#host = host
-    this.#sender = new RecordSender<FilledPartition, Result>({
+    this.#sender = new RecordSender<PartitionRestore, Result>({
       cluster: host.cluster,
       partitionBytes: PARTITION_BYTES,
       request: (connection, sent) => this.#request(connection, sent),
@@ -67,7 +67,7 @@ export class RestoreSender {
   }
 
   /** The partition has more to send, or its log has reached `next`. */
-  wake(partition: FilledPartition, next = partition.next): void {
+  wake(partition: PartitionRestore, next = partition.next): void {
     this.#host.release(partition.reached(next))
     if (partition.isFull) this.#host.full(partition)
     else this.#sender.wake(partition)
@@ -77,7 +77,7 @@ export class RestoreSender {
     this.#sender.close()
   }
 
-  async #request(connection: BrokerConnection, sent: CutWrites<FilledPartition>): Promise<(Result | undefined)[]> {
+  async #request(connection: BrokerConnection, sent: CutWrites<PartitionRestore>): Promise<(Result | undefined)[]> {
     const places = sent.map(([{ topic, partition }, cut]) => ({ topic, partition, cut }))
     const topicData = byTopic(places).map(([name, list]) => ({
       name,
@@ -93,7 +93,7 @@ export class RestoreSender {
     return places.map((place) => results.get(keyOf(place)))
   }
 
-  #settle(partition: FilledPartition, cut: CutBatches, result: Result | undefined): boolean {
+  #settle(partition: PartitionRestore, cut: CutBatches, result: Result | undefined): boolean {
     const code = result?.errorCode ?? ErrorCode.REQUEST_TIMED_OUT
     const isAppended = code === ErrorCode.NONE
     if (result !== undefined) this.#leaderlessSinceMs.delete(partition)
@@ -112,7 +112,7 @@ export class RestoreSender {
   }
 
   /** Notes a failure. True once the partition has only failed for longer than the request timeout. */
-  #hasTimedOut(partition: FilledPartition): boolean {
+  #hasTimedOut(partition: PartitionRestore): boolean {
     const { env, requestTimeoutMs } = this.#host.cluster
     const nowMs = env.clock.monotonicMs()
     const sinceMs = this.#failingSinceMs.get(partition) ?? nowMs

@@ -16,7 +16,7 @@ import { runRegistryQuery } from './commands/queries.ts'
 import { findRegistered } from './commands/register.ts'
 import { RegistryError } from './errors.ts'
 import type { RegistryCall, RegistryReply } from './rpc.ts'
-import { NOT_REGISTRY_LEADER, type RegistryShard } from './registry-partition.ts'
+import { NOT_REGISTRY_LEADER, type RegistryPartition } from './registry-partition.ts'
 import { currentIdFloors } from './state/ids.ts'
 import type { IdFloors } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
@@ -43,7 +43,7 @@ export class RegistryExecutor {
   }
 
   /** An id never changes its schema, so a replica that has the id may answer without asking the leader. Undefined: it cannot. */
-  fromReplica({ table }: RegistryShard, call: RegistryCall): Promise<RegistryReply> | undefined {
+  fromReplica({ table }: RegistryPartition, call: RegistryCall): Promise<RegistryReply> | undefined {
     const { command } = call
     if (command.kind !== 'byId' && command.kind !== 'byGuid') return undefined
     if (command.kind === 'byId' && command.withMaxId === true) return undefined
@@ -59,7 +59,7 @@ export class RegistryExecutor {
     return replyOf(undefined, () => runRegistryQuery(context, command))
   }
 
-  asLeader(shard: RegistryShard, topic: RegistryTopic, call: RegistryCall): Promise<RegistryReply> {
+  asLeader(shard: RegistryPartition, topic: RegistryTopic, call: RegistryCall): Promise<RegistryReply> {
     const { command } = call
     const deadlineMs = this.#options.env.clock.monotonicMs() + call.timeoutMs
     return replyOf(shard, async () => {
@@ -96,8 +96,8 @@ export class RegistryExecutor {
     })
   }
 
-  #queryContext(table: RegistryTable, { asker }: RegistryCall): RegistryQueryContext {
-    const access = new RegistryAccess(this.#options.authorizer, asker)
+  #queryContext(table: RegistryTable, { asker: requester }: RegistryCall): RegistryQueryContext {
+    const access = new RegistryAccess(this.#options.authorizer, requester)
     return {
       table,
       access,
@@ -122,7 +122,7 @@ export class RegistryExecutor {
   }
 }
 
-async function replyOf(shard: RegistryShard | undefined, run: () => Promise<unknown>): Promise<RegistryReply> {
+async function replyOf(shard: RegistryPartition | undefined, run: () => Promise<unknown>): Promise<RegistryReply> {
   try {
     const result = await run()
     if (result === NOT_REGISTRY_LEADER) return RETRY

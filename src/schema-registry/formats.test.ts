@@ -43,8 +43,8 @@ const RECORDS: readonly RegistryRecord[] = [
 
 const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString()
 
-const asker = { principal: { type: 'User', name: 'alice' }, clientHost: '::1', listener: 'HTTP' } as const
-const call = (command: RegistryCommand): RegistryCall => ({ command, asker, timeoutMs: 1 })
+const requester = { principal: { type: 'User', name: 'alice' }, clientHost: '::1', listener: 'HTTP' } as const
+const call = (command: RegistryCommand): RegistryCall => ({ command, asker: requester, timeoutMs: 1 })
 
 function assertAsStored(
   level: number,

@@ -2,7 +2,7 @@
 
 import type { Counter } from '../base/metrics/registry.ts'
 import { type RecordCodecs, recordCodecs } from '../schemas/records/codecs.ts'
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { SchemaRegistry } from './registry.ts'
 import { type RegisteredSchema, resolveRegisteredSchema, type SchemaAddress } from './resolve.ts'
@@ -14,7 +14,7 @@ export interface LoadedRegistry {
   readonly api: RegistryApi
   readonly validator: SchemaIdValidator
   readonly codecs: RecordCodecs
-  resolve(address: SchemaAddress, asker: Asker): Promise<RegisteredSchema | undefined>
+  resolve(address: SchemaAddress, requester: Requester): Promise<RegisteredSchema | undefined>
 }
 
 export function loadRegistry(options: RegistryOptions, refusedBatches: Counter): LoadedRegistry {
@@ -24,6 +24,6 @@ export function loadRegistry(options: RegistryOptions, refusedBatches: Counter):
     api: new RegistryApi(registry, options),
     validator: new SchemaIdValidator(registry, options, refusedBatches),
     codecs: recordCodecs(options.env),
-    resolve: (address, asker) => resolveRegisteredSchema(registry, address, asker),
+    resolve: (address, requester) => resolveRegisteredSchema(registry, address, requester),
   }
 }

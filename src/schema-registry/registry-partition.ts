@@ -3,7 +3,7 @@
 
 import { Limiter } from '../env/limiter.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RegistryOptions } from './cluster.ts'
 import type { RegistryDecision } from './commands/context.ts'
@@ -19,17 +19,17 @@ export const NOT_REGISTRY_LEADER = Symbol('not the leader')
 const COMMIT_TIMEOUT_MS = 5000
 const QUEUED_CHANGES_MAX = 256
 
-export interface ShardChange {
+export interface RegistryWrite {
   readonly topicId: string
   /** On the monotonic clock. After it nobody waits for the change, so it is dropped. */
   readonly deadlineMs: number
   decide(table: RegistryTable, floors: IdFloors): Promise<RegistryDecision<unknown>>
 }
 
-export class RegistryShard {
+export class RegistryPartition {
   readonly #env: RegistryOptions['env']
   readonly #log: ReplicatedLog
-  readonly #shard: CoordinatorShard<RegistryRecord>
+  readonly #shard: CoordinatorPartition<RegistryRecord>
   readonly #queue = new Limiter(1)
   #queued = 0
   #table = new RegistryTable()
@@ -39,7 +39,7 @@ export class RegistryShard {
   constructor(env: RegistryOptions['env'], log: ReplicatedLog) {
     this.#env = env
     this.#log = log
-    this.#shard = new CoordinatorShard<RegistryRecord>({
+    this.#shard = new CoordinatorPartition<RegistryRecord>({
       env,
       log,
       commitTimeoutMs: () => COMMIT_TIMEOUT_MS,
@@ -86,7 +86,7 @@ export class RegistryShard {
   }
 
   /** Resolves to the decision's result once it is committed, or to NOT_REGISTRY_LEADER. Throws RegistryError. */
-  async change(change: ShardChange): Promise<unknown> {
+  async change(change: RegistryWrite): Promise<unknown> {
     if (this.#queued >= QUEUED_CHANGES_MAX) {
       throw new RegistryError('unavailable', `${QUEUED_CHANGES_MAX} changes are queued; try again.`)
     }
@@ -100,7 +100,7 @@ export class RegistryShard {
     }
   }
 
-  async #change({ topicId, deadlineMs, decide }: ShardChange): Promise<unknown> {
+  async #change({ topicId, deadlineMs, decide }: RegistryWrite): Promise<unknown> {
     const { clock } = this.#env
     const epoch = this.#shard.serving
     if (epoch === undefined || clock.monotonicMs() > deadlineMs) return NOT_REGISTRY_LEADER

@@ -6,7 +6,7 @@ import { CallMethod } from '../peers/methods.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RecordCodecs } from '../schemas/records/codecs.ts'
 import type { SchemaSource } from '../schemas/schema.ts'
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import type { LoadedRegistry } from './load.ts'
 import type { RegisteredSchema, SchemaAddress } from './resolve.ts'
@@ -70,15 +70,15 @@ export class RegistryService {
   }
 
   /** Answers a request of Confluent's REST API from an authenticated caller. */
-  async answer(request: RegistryHttpRequest, asker: Asker): Promise<RegistryHttpResponse> {
-    const response = await (await this.load()).api.answer(request, asker)
+  async answer(request: RegistryHttpRequest, requester: Requester): Promise<RegistryHttpResponse> {
+    const response = await (await this.load()).api.answer(request, requester)
     this.#requests.of(String(response.status)).add()
     return response
   }
 
   /** A schema with all its references, for decoding records; undefined if there is none. Throws RegistryError. */
-  async resolve(address: SchemaAddress, asker: Asker): Promise<RegisteredSchema | undefined> {
-    return (await this.load()).resolve(address, asker)
+  async resolve(address: SchemaAddress, requester: Requester): Promise<RegisteredSchema | undefined> {
+    return (await this.load()).resolve(address, requester)
   }
 
   /** Decodes records for the record browser, in a worker thread that registrations do not use. */

@@ -8,7 +8,7 @@ import { Limiter } from '../env/limiter.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { schemaFormats } from '../schemas/formats.ts'
 import type { SchemaFormats } from '../schemas/schema.ts'
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
 import { RegistryAccess } from './commands/access.ts'
 import {
@@ -21,7 +21,7 @@ import { isRepeatableRegistration } from './commands/register.ts'
 import { RegistryError, RegistryErrorCode } from './errors.ts'
 import { RegistryExecutor } from './executor.ts'
 import { decodeRegistryRpc, encodeRegistryRpc, type RegistryCall, type RegistryReply } from './rpc.ts'
-import { RegistryShard } from './registry-partition.ts'
+import { RegistryPartition } from './registry-partition.ts'
 
 /** Longer than the time limit of a compatibility check, so that the caller hears that error. */
 const COMMAND_TIMEOUT_MS = 15_000
@@ -35,7 +35,7 @@ export class SchemaRegistry {
   readonly #formats: SchemaFormats
   readonly #executor: RegistryExecutor
   readonly #forwarding = new Limiter(FORWARDED_MAX)
-  #shard: RegistryShard | undefined
+  #shard: RegistryPartition | undefined
   /** The highest offset that a reply has reflected. The local replica answers only from there on, so this node never goes back in time. */
   #seenTo = 0
   #isClosed = false
@@ -49,11 +49,11 @@ export class SchemaRegistry {
   /** Undefined: this node has no replica any more. */
   setReplica(log: ReplicatedLog | undefined): void {
     this.#shard?.close()
-    this.#shard = log && new RegistryShard(this.#options.env, log)
+    this.#shard = log && new RegistryPartition(this.#options.env, log)
   }
 
   /** Of this node's replica. */
-  get counts(): RegistryShard['table']['counts'] | undefined {
+  get counts(): RegistryPartition['table']['counts'] | undefined {
     return this.#shard?.table.counts
   }
 
@@ -66,18 +66,18 @@ export class SchemaRegistry {
   /** Throws RegistryError. */
   async run<Kind extends RegistryCommandKind>(
     given: RegistryCommand<Kind> & { readonly kind: Kind },
-    asker: Asker,
+    requester: Requester,
   ): Promise<RegistryResult<Kind>> {
     const command = given as unknown as RegistryCommand
     const { env, authorizer } = this.#options
-    new RegistryAccess(authorizer, asker).check(command)
+    new RegistryAccess(authorizer, requester).check(command)
     const deadlineMs = env.clock.monotonicMs() + COMMAND_TIMEOUT_MS
     // The failure of an attempt that may have taken effect. No later refusal may claim that nothing was changed.
     let unknown: RegistryError | undefined
     for (;;) {
       const timeoutMs = Math.ceil(deadlineMs - env.clock.monotonicMs())
       if (timeoutMs <= 0 || this.#isClosed) throw unknown ?? noLeader()
-      const reply = await this.#inTime(timeoutMs, this.#attempt({ command, asker, timeoutMs }))
+      const reply = await this.#inTime(timeoutMs, this.#attempt({ command, asker: requester, timeoutMs }))
       if (reply.kind === 'result') {
         this.#seenTo = Math.max(this.#seenTo, reply.appliedTo)
         return reply.result as RegistryResult<Kind>

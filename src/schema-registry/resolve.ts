@@ -1,7 +1,7 @@
 // Fetches a record's schema with all its references, with the ACLs that a deserializer would need.
 
 import type { ReferencedSchema, SchemaSource } from '../schemas/schema.ts'
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import { RegistryError } from './errors.ts'
 import type { SubjectVersion } from './model.ts'
 import type { SchemaRegistry } from './registry.ts'
@@ -21,7 +21,7 @@ export interface RegisteredSchema extends SchemaSource {
 export async function resolveRegisteredSchema(
   registry: SchemaRegistry,
   address: SchemaAddress,
-  asker: Asker,
+  requester: Requester,
 ): Promise<RegisteredSchema | undefined> {
   const references: ReferencedSchema[] = []
   const names = new Set<string>()
@@ -31,15 +31,15 @@ export async function resolveRegisteredSchema(
       if (names.has(name)) continue
       names.add(name)
       const subject = referencedSubject(referrer.subject, reference)
-      const target = await registry.run({ kind: 'version', subject, version, deleted: true }, asker)
+      const target = await registry.run({ kind: 'version', subject, version, deleted: true }, requester)
       await visit(target)
       references.push({ name, text: target.schema })
     }
   }
   try {
     const root = await ('guid' in address
-      ? registry.run({ kind: 'byGuid', guid: address.guid }, asker)
-      : registry.run({ kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE }, asker))
+      ? registry.run({ kind: 'byGuid', guid: address.guid }, requester)
+      : registry.run({ kind: 'byId', id: address.id, scope: address.subject ?? GLOBAL_SCOPE }, requester))
     await visit(root)
     const { schemaType: type, schema: text, subject, version } = root
     return { type, text, references, subject, version }

@@ -1,12 +1,13 @@
 // The RPC that carries a command to the registry's leader: JSON in both directions. From `Level.SCHEMA_REGISTRY`.
 
-import type { Asker } from '../security/authorizer.ts'
+import type { Requester } from '../security/authorizer.ts'
 import type { RegistryCommand } from './commands/commands.ts'
 
 export interface RegistryCall {
   readonly command: RegistryCommand
   /** Authenticated by the node that forwards. */
-  readonly asker: Asker
+  /** This field name is sent between nodes. */
+  readonly asker: Requester
   /** How much longer that node waits. */
   readonly timeoutMs: number
 }

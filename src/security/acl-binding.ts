@@ -25,8 +25,8 @@ export const WILDCARD = '*'
 /** Beside `AclOperation`: rules on it are kept, and nothing asks for it. */
 const OTHER_OPERATIONS = { twoPhaseCommit: 15 } as const
 
-export const RULE_RESOURCES: Readonly<Record<string, number>> = AclResource
-export const RULE_OPERATIONS: Readonly<Record<string, number>> = {
+export const ACL_RESOURCES: Readonly<Record<string, number>> = AclResource
+export const ACL_OPERATIONS: Readonly<Record<string, number>> = {
   all: ALL_OPERATIONS,
   ...AclOperation,
   ...OTHER_OPERATIONS,
@@ -35,10 +35,10 @@ export const RULE_OPERATIONS: Readonly<Record<string, number>> = {
 const nameIn = (names: Readonly<Record<string, number>>, code: number): string =>
   Object.entries(names).find(([, one]) => one === code)?.[0] ?? String(code)
 
-export const operationName = (operation: number): string => nameIn(RULE_OPERATIONS, operation)
-export const resourceName = (resourceType: number): string => nameIn(RULE_RESOURCES, resourceType)
+export const operationName = (operation: number): string => nameIn(ACL_OPERATIONS, operation)
+export const resourceName = (resourceType: number): string => nameIn(ACL_RESOURCES, resourceType)
 
-export interface AccessRule {
+export interface AclBinding {
   readonly resourceType: number
   readonly resourceName: string
   /** Literal or prefixed. */
@@ -51,14 +51,14 @@ export interface AccessRule {
 }
 
 /** Null, or `ANYTHING`: whatever it is. */
-export type AccessRuleFilter = {
-  readonly [Name in keyof AccessRule]: AccessRule[Name] extends string ? AccessRule[Name] | null : AccessRule[Name]
+export type AclBindingFilter = {
+  readonly [Name in keyof AclBinding]: AclBinding[Name] extends string ? AclBinding[Name] | null : AclBinding[Name]
 }
 
 const has = (names: Readonly<Record<string, number>>, code: number): boolean => Object.values(names).includes(code)
 
 /** For people: `User:alice allow read topic orders…`. */
-export function ruleText(rule: AccessRule): string {
+export function ruleText(rule: AclBinding): string {
   const { principal, host, resourceName: name, patternType } = rule
   return [
     host === WILDCARD ? principal : `${principal} at ${host}`,
@@ -70,13 +70,13 @@ export function ruleText(rule: AccessRule): string {
 }
 
 /** Why there can be no such rule; undefined: there can. */
-export function ruleProblem(rule: AccessRule): string | undefined {
+export function ruleProblem(rule: AclBinding): string | undefined {
   const { resourceType, resourceName, patternType, principal, operation, permission } = rule
-  if (!has(RULE_RESOURCES, resourceType)) return 'an ACL must have one specific resource type'
+  if (!has(ACL_RESOURCES, resourceType)) return 'an ACL must have one specific resource type'
   if (patternType !== PatternType.literal && patternType !== PatternType.prefixed) {
     return 'the pattern type of an ACL must be literal or prefixed'
   }
-  if (!has(RULE_OPERATIONS, operation)) return 'an ACL must have one specific operation, or All'
+  if (!has(ACL_OPERATIONS, operation)) return 'an ACL must have one specific operation, or All'
   if (!has(Permission, permission)) return 'the permission type of an ACL must be Allow or Deny'
   if (resourceName === '') return 'an ACL must have a resource name'
   if (resourceType === AclResource.cluster && resourceName !== CLUSTER_NAME) {
@@ -88,7 +88,7 @@ export function ruleProblem(rule: AccessRule): string | undefined {
 const NAME_LENGTH_MAX = 1000
 
 /** Why it is too long to be added; undefined: it is not. */
-export function lengthProblem({ resourceName, principal, host }: AccessRule): string | undefined {
+export function lengthProblem({ resourceName, principal, host }: AclBinding): string | undefined {
   const isTooLong = [resourceName, principal, host].some(({ length }) => length > NAME_LENGTH_MAX)
   return isTooLong
     ? `The resource name, principal and host of an ACL may have at most ${NAME_LENGTH_MAX} characters each`
@@ -96,19 +96,19 @@ export function lengthProblem({ resourceName, principal, host }: AccessRule): st
 }
 
 /** Why nothing can be looked for with it; undefined: it can. */
-export function filterProblem(filter: AccessRuleFilter): string | undefined {
+export function filterProblem(filter: AclBindingFilter): string | undefined {
   const { resourceType, patternType, operation, permission } = filter
   const isKnown =
-    (resourceType === ANYTHING || has(RULE_RESOURCES, resourceType)) &&
+    (resourceType === ANYTHING || has(ACL_RESOURCES, resourceType)) &&
     (patternType === ANYTHING || has(PatternType, patternType)) &&
-    (operation === ANYTHING || has(RULE_OPERATIONS, operation)) &&
+    (operation === ANYTHING || has(ACL_OPERATIONS, operation)) &&
     (permission === ANYTHING || has(Permission, permission))
   return isKnown ? undefined : 'the filter has an unknown resource type, pattern type, operation or permission type'
 }
 
 /** Whether the filter takes rules of the pattern. */
 export function takesPattern(
-  filter: Pick<AccessRuleFilter, 'resourceName' | 'patternType'>,
+  filter: Pick<AclBindingFilter, 'resourceName' | 'patternType'>,
   patternType: number,
   patternName: string,
 ): boolean {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { below, pick, seeded } from '../protocol/testing/random.ts'
-import { type AccessRule, type AccessRuleFilter, ANYTHING, PatternType, Permission } from './acl-binding.ts'
-import { AccessRules, EVERY_RULE } from './acl-index.ts'
+import { type AclBinding, type AclBindingFilter, ANYTHING, PatternType, Permission } from './acl-binding.ts'
+import { AclIndex, ANY_ACL } from './acl-index.ts'
 import { Ruling } from './operation-sets.ts'
 import { PrefixTable } from './prefix-table.ts'
 import { AclOperation, AclResource } from './rights.ts'
 import { scenario } from './testing/decision-cases.ts'
 
-const reads: AccessRule = {
+const reads: AclBinding = {
   resourceType: AclResource.topic,
   resourceName: 'orders',
   patternType: PatternType.literal,
@@ -17,12 +17,12 @@ const reads: AccessRule = {
   operation: AclOperation.read,
   permission: Permission.allow,
 }
-const text = (rules: Iterable<AccessRule>): string[] =>
+const text = (rules: Iterable<AclBinding>): string[] =>
   Array.from(rules, (rule) => JSON.stringify(Object.entries(rule).toSorted())).toSorted()
 
 test('rules come and go, each once, and leave nothing behind', () => {
   const { rules } = scenario(4)
-  let all = AccessRules.EMPTY
+  let all = AclIndex.EMPTY
   for (const rule of [...rules, ...rules]) all = all.with(rule)
   const once = new Set(text(rules))
   assert.ok(once.size > 20)
@@ -46,9 +46,9 @@ test('a filter finds by each of its fields, and by what a name falls under', () 
     { ...reads, resourceName: 'ord' },
     { ...reads, resourceType: AclResource.group, principal: 'User:bob', host: '10.0.0.1' },
   ]
-  const all = rules.reduce((sum, rule) => sum.with(rule), AccessRules.EMPTY)
-  const found = (filter: Partial<AccessRuleFilter>): number[] =>
-    text(all.matching({ ...EVERY_RULE, ...filter }))
+  const all = rules.reduce((sum, rule) => sum.with(rule), AclIndex.EMPTY)
+  const found = (filter: Partial<AclBindingFilter>): number[] =>
+    text(all.matching({ ...ANY_ACL, ...filter }))
       .map((one) => rules.findIndex((rule) => text([rule])[0] === one))
       .toSorted()
   const orders = { resourceType: AclResource.topic, resourceName: 'orders' }
@@ -63,9 +63,9 @@ test('a filter finds by each of its fields, and by what a name falls under', () 
 })
 
 test('a rule for all names is for those that begin with an asterisk, too', () => {
-  const all = AccessRules.EMPTY.with({ ...reads, resourceName: '*', permission: Permission.deny })
-  const asker = { principal: 'User:alice', host: 'h' }
-  assert.equal(all.decide(asker, AclOperation.read, AclResource.topic, '*x'), Ruling.denied)
+  const all = AclIndex.EMPTY.with({ ...reads, resourceName: '*', permission: Permission.deny })
+  const requester = { principal: 'User:alice', host: 'h' }
+  assert.equal(all.decide(requester, AclOperation.read, AclResource.topic, '*x'), Ruling.denied)
 })
 
 test('the prefixes of a name are found among many', () => {

@@ -4,8 +4,8 @@
 
 import { PersistentMap } from '../base/persistent-map.ts'
 import {
-  type AccessRule,
-  type AccessRuleFilter,
+  type AclBinding,
+  type AclBindingFilter,
   ANYTHING,
   PatternType,
   Permission,
@@ -44,12 +44,12 @@ const NO_HOSTS: ReadonlyMap<string, RuledOperations> = new Map()
 const EVERYBODY = 'User:*'
 
 /** Who asks, as rules name it. */
-export interface RuledAsker {
+export interface AclSubject {
   readonly principal: string
   readonly host: string
 }
 
-export class AccessRules {
+export class AclIndex {
   readonly #types: ReadonlyMap<number, TypeRules>
   readonly size: number
 
@@ -58,32 +58,32 @@ export class AccessRules {
     this.size = size
   }
 
-  static readonly EMPTY = new AccessRules(new Map(), 0)
+  static readonly EMPTY = new AclIndex(new Map(), 0)
 
-  has(rule: AccessRule): boolean {
+  has(rule: AclBinding): boolean {
     const own = this.#types.get(rule.resourceType)?.principals.get(rule.principal)
     if (own === undefined) return false
     const operations = sideOf(own, rule.patternType).get(rule.resourceName)?.get(rule.host)
     return operations !== undefined && isRuledBy(operations, rule)
   }
 
-  with(rule: AccessRule): AccessRules {
+  with(rule: AclBinding): AclIndex {
     return this.has(rule) ? this : this.#changed(rule, true)
   }
 
-  without(rule: AccessRule): AccessRules {
+  without(rule: AclBinding): AclIndex {
     return this.has(rule) ? this.#changed(rule, false) : this
   }
 
   /** What the rules say of it, deny before allow. */
-  decide(asker: RuledAsker, operation: number, resourceType: number, name: string): Ruling {
+  decide(requester: AclSubject, operation: number, resourceType: number, name: string): Ruling {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return Ruling.none
     let found: number = Ruling.none
     const look = (hosts: HostRules): void => {
-      found |= rulingAt(hosts, asker.host, operation)
+      found |= rulingAt(hosts, requester.host, operation)
     }
-    for (const who of [asker.principal, EVERYBODY]) {
+    for (const who of [requester.principal, EVERYBODY]) {
       const patterns = principals.get(who)
       if (patterns !== undefined) forEachOf(patterns, name, look)
     }
@@ -99,10 +99,10 @@ export class AccessRules {
   }
 
   /**
-   * Whether there can be a resource of the type with which the asker may do it, as Kafka finds out: by rules for the operation itself and
-   * for all, of which those that allow must not lie under one that denies.
+   * Whether there can be a resource of the type with which the requester may do it, as Kafka finds out: by rules for the operation itself
+   * and for all, of which those that allow must not lie under one that denies.
    */
-  allowsAny({ principal, host }: RuledAsker, operation: number, resourceType: number): boolean {
+  allowsAny({ principal, host }: AclSubject, operation: number, resourceType: number): boolean {
     const principals = this.#types.get(resourceType)?.principals
     if (principals === undefined) return false
     const both = [principals.get(principal), principals.get(EVERYBODY)].filter((one) => one !== undefined)
@@ -130,7 +130,7 @@ export class AccessRules {
     return false
   }
 
-  *matching(filter: AccessRuleFilter): Iterable<AccessRule> {
+  *matching(filter: AclBindingFilter): Iterable<AclBinding> {
     for (const [resourceType, { principals }] of this.#types) {
       if (filter.resourceType !== ANYTHING && filter.resourceType !== resourceType) continue
       for (const [principal, patterns] of principals) {
@@ -146,11 +146,11 @@ export class AccessRules {
     }
   }
 
-  [Symbol.iterator](): Iterator<AccessRule> {
-    return this.matching(EVERY_RULE)[Symbol.iterator]()
+  [Symbol.iterator](): Iterator<AclBinding> {
+    return this.matching(ANY_ACL)[Symbol.iterator]()
   }
 
-  #changed(rule: AccessRule, isThere: boolean): AccessRules {
+  #changed(rule: AclBinding, isThere: boolean): AclIndex {
     const { resourceType, patternType, resourceName, principal, host } = rule
     const type = this.#types.get(resourceType) ?? NO_TYPE
     const patterns = type.principals.get(principal) ?? NO_PATTERNS
@@ -166,11 +166,11 @@ export class AccessRules {
     const others = (sideOf(type.ruled, patternType).get(resourceName) ?? 0) + more
     const ruled = more === 0 ? type.ruled : changed(type.ruled, patternType, resourceName, others || undefined)
     const types = new Map(this.#types).set(resourceType, { principals, ruled })
-    return new AccessRules(types, this.size + (isThere ? 1 : -1))
+    return new AclIndex(types, this.size + (isThere ? 1 : -1))
   }
 }
 
-export const EVERY_RULE: AccessRuleFilter = {
+export const ANY_ACL: AclBindingFilter = {
   resourceType: ANYTHING,
   resourceName: null,
   patternType: ANYTHING,
@@ -203,8 +203,8 @@ function forEachOf<V>({ literal, prefixed }: Patterns<V>, name: string, callback
 
 function* entriesOf(
   hosts: HostRules,
-  filter: AccessRuleFilter,
-): Iterable<Pick<AccessRule, 'host' | 'operation' | 'permission'>> {
+  filter: AclBindingFilter,
+): Iterable<Pick<AclBinding, 'host' | 'operation' | 'permission'>> {
   for (const [host, operations] of hosts) {
     if (filter.host !== null && filter.host !== host) continue
     for (const permission of [Permission.deny, Permission.allow]) {

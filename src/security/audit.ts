@@ -3,7 +3,7 @@
 
 import type { Env, LogFields, Logger } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
-import type { Asker, Via } from './authorizer.ts'
+import type { Requester, Via } from './authorizer.ts'
 import { principalText } from './principal.ts'
 
 /** The `action` of a change, the same through every interface. Programs match on these, so none is ever renamed. */
@@ -53,7 +53,7 @@ export interface AuditedChange {
   readonly list?: { readonly name: string; readonly items: readonly string[] }
 }
 
-export type Actor = Asker & { readonly clientId?: string | null }
+export type Actor = Requester & { readonly clientId?: string | null }
 
 /** Of names that a client chooses freely and that need not exist. Topic names are no longer. */
 const NAME_CHARACTERS_MAX = 249

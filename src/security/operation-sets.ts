@@ -1,6 +1,6 @@
 // What rules allow and deny one principal at one host, as sets of operations: bit n stands for the operation of number n.
 
-import { type AccessRule, ALL_OPERATIONS, Permission } from './acl-binding.ts'
+import { type AclBinding, ALL_OPERATIONS, Permission } from './acl-binding.ts'
 import { AclOperation } from './rights.ts'
 
 export interface RuledOperations {
@@ -47,7 +47,7 @@ const sideOf = (permission: number): keyof RuledOperations => (permission === Pe
 
 export function isRuledBy(
   operations: RuledOperations,
-  { operation, permission }: Pick<AccessRule, 'operation' | 'permission'>,
+  { operation, permission }: Pick<AclBinding, 'operation' | 'permission'>,
 ): boolean {
   return (operations[sideOf(permission)] & (1 << operation)) !== 0
 }
@@ -55,7 +55,7 @@ export function isRuledBy(
 /** Undefined: nothing is left. */
 export function changedOperations(
   operations: RuledOperations,
-  { operation, permission }: Pick<AccessRule, 'operation' | 'permission'>,
+  { operation, permission }: Pick<AclBinding, 'operation' | 'permission'>,
   isThere: boolean,
 ): RuledOperations | undefined {
   const side = sideOf(permission)

@@ -40,7 +40,7 @@ export const OPERATIONS_ON: { readonly [Type in AclResource]: readonly AclOperat
 }
 
 /**
- * What the asker of a request must be allowed to do, as data. Nothing of it decides by itself: whoever serves the request asks the
+ * What the requester of a request must be allowed to do, as data. Nothing of it decides by itself: whoever serves the request asks the
  * authorizer, and a test compares what is asked with what is said here.
  */
 export type Needs =

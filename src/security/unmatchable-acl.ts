@@ -1,7 +1,7 @@
 // ACLs that no request can match. The Kafka protocol stores them, as Kafka does. The command line and the HTTP API reject them, because a
 // Deny ACL that matches nothing looks like protection and is none.
 
-import { type AccessRule, PatternType, WILDCARD } from './acl-binding.ts'
+import { type AclBinding, PatternType, WILDCARD } from './acl-binding.ts'
 import { ANONYMOUS, principalText, TOKEN_BEARER } from './principal.ts'
 import { AclResource, SUBJECT_RESOURCE_PREFIX } from './rights.ts'
 import { ruleHost } from './rule-host.ts'
@@ -12,7 +12,7 @@ const GROUP = '(?:0|[1-9a-f][0-9a-f]{0,3})'
 const ADDRESS = new RegExp(`^(?:${OCTET}(?:\\.${OCTET}){3}|${GROUP}(?::${GROUP}){7}(?:%.+)?)$`)
 
 /** Why the ACL can never match a request; undefined if it can. */
-export function whyUnmatchable(acl: AccessRule): string | undefined {
+export function whyUnmatchable(acl: AclBinding): string | undefined {
   const { principal, host, resourceType, resourceName: name, patternType } = acl
   if (host !== WILDCARD && !ADDRESS.test(ruleHost(host))) {
     return (

@@ -3,15 +3,19 @@ import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { silent } from '../controller/testing/controller-double.ts'
 import type { LogFields } from '../env/env.ts'
-import { AccessRules } from '../security/acl-index.ts'
+import { AclIndex } from '../security/acl-index.ts'
 import { ALLOWS_ALL, quietly } from '../security/authorizer.ts'
 import { nodePrincipal } from '../security/principal.ts'
 import { AclOperation, AclResource } from '../security/rights.ts'
 import { accessControl } from './access-control.ts'
 
-const askerOf = (name: string) => ({ principal: { type: 'User', name }, clientHost: '10.0.0.1', listener: 'PLAINTEXT' })
+const requesterOf = (name: string) => ({
+  principal: { type: 'User', name },
+  clientHost: '10.0.0.1',
+  listener: 'PLAINTEXT',
+})
 
-function controlled(rules: AccessRules | undefined, configs: Readonly<Record<string, string>> = {}) {
+function controlled(rules: AclIndex | undefined, configs: Readonly<Record<string, string>> = {}) {
   const lines: (readonly [message: string, fields: LogFields])[] = []
   const log = { ...silent, info: (message: string, fields: LogFields = {}) => void lines.push([message, fields]) }
   const clock = { ms: 0, nowMs: () => clock.ms, monotonicMs: () => clock.ms }
@@ -20,12 +24,12 @@ function controlled(rules: AccessRules | undefined, configs: Readonly<Record<str
   )
   const authorizer = accessControl(resolveBrokerConfigs({ staticBroker }), { clock, log }, () => rules)
   const reads = (name: string, topic = 't'): boolean =>
-    authorizer.allows(askerOf(name), AclOperation.read, AclResource.topic, topic)
+    authorizer.allows(requesterOf(name), AclOperation.read, AclResource.topic, topic)
   return { authorizer, clock, lines, reads }
 }
 
 test('without an authorizer everybody may do everything', () => {
-  const { authorizer } = controlled(AccessRules.EMPTY, { 'authorizer.class.name': '' })
+  const { authorizer } = controlled(AclIndex.EMPTY, { 'authorizer.class.name': '' })
   assert.equal(authorizer, ALLOWS_ALL)
 })
 
@@ -38,13 +42,13 @@ test('until the rules are known, superusers and nodes alone are let in', () => {
     ['admin', 'CN=a,O=b', 'alice'].map((name) => reads(name)),
     [true, true, false],
   )
-  const node = { ...askerOf(''), principal: nodePrincipal(2) }
+  const node = { ...requesterOf(''), principal: nodePrincipal(2) }
   assert.equal(authorizer.allows(node, AclOperation.alter, AclResource.cluster, 'c'), true)
 })
 
 test('a refusal is logged once a minute, and what refuses nobody never', () => {
-  const { authorizer, clock, lines, reads } = controlled(AccessRules.EMPTY)
-  quietly(authorizer).allows(askerOf('a'), AclOperation.read, AclResource.topic, 't')
+  const { authorizer, clock, lines, reads } = controlled(AclIndex.EMPTY)
+  quietly(authorizer).allows(requesterOf('a'), AclOperation.read, AclResource.topic, 't')
   assert.deepEqual(lines, [])
   for (let i = 0; i < 5; i++) reads('a')
   assert.deepEqual(lines, [
@@ -58,7 +62,7 @@ test('a refusal is logged once a minute, and what refuses nobody never', () => {
         outcome: 'denied',
         by: 'User:a',
         via: 'kafka',
-        listener: askerOf('a').listener,
+        listener: requesterOf('a').listener,
         operation: 'read',
         resource: 'topic',
         name: 't',

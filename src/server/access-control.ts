@@ -5,21 +5,21 @@ import { superusersIn } from '../base/config/superusers.ts'
 import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
 import { operationName, resourceName } from '../security/acl-binding.ts'
-import type { AccessRules } from '../security/acl-index.ts'
+import type { AclIndex } from '../security/acl-index.ts'
 import { actorFields, shortened } from '../security/audit.ts'
 import { ALLOWS_ALL, type Authorizer } from '../security/authorizer.ts'
 import { principalText } from '../security/principal.ts'
-import { type AccessRefusal, RuleAuthorizer } from '../security/acl-authorizer.ts'
+import { type AccessRefusal, AclAuthorizer } from '../security/acl-authorizer.ts'
 
 /** `rules`: undefined until the node knows them. */
 export function accessControl(
   config: BrokerConfigs,
   env: Pick<Env, 'clock' | 'log'>,
-  rules: () => AccessRules | undefined,
+  rules: () => AclIndex | undefined,
 ): Authorizer {
   if (config['authorizer.class.name'] === '') return ALLOWS_ALL
   const log = new SeldomLog(env)
-  return new RuleAuthorizer({
+  return new AclAuthorizer({
     rules,
     superusers: new Set(superusersIn(config['super.users'])),
     allowsUnruled: config['allow.everyone.if.no.acl.found'],
@@ -27,11 +27,11 @@ export function accessControl(
   })
 }
 
-function writeRefusal(log: SeldomLog, { asker, operation, resource, ...asked }: AccessRefusal): void {
+function writeRefusal(log: SeldomLog, { requester, operation, resource, ...asked }: AccessRefusal): void {
   const name = shortened(asked.name ?? '*')
-  const principal = principalText(asker.principal)
+  const principal = principalText(requester.principal)
   log.write('info', `${operation} ${resource} ${name} ${principal}`, 'authorization denied', {
-    ...actorFields(asker),
+    ...actorFields(requester),
     action: 'authorize',
     outcome: 'denied',
     principal,

@@ -23,7 +23,7 @@ import { AdminHttp } from './admin-http.ts'
 import { AuditTrail } from './audit-trail.ts'
 import { Closing } from './closing.ts'
 import { nodeCertificates } from './encrypted-listeners.ts'
-import { Leaving } from './controlled-shutdown.ts'
+import { ControlledShutdown } from './controlled-shutdown.ts'
 import type { ListenerCertificates } from './listener-certificates.ts'
 import { clusterEncryption } from './cluster-options.ts'
 import { joinCluster } from './members/join.ts'
@@ -70,7 +70,7 @@ interface Parts {
   readonly metrics: Metrics
   readonly tiers: TierAdmin | undefined
   readonly readiness: (when?: ReadyWhen) => Readiness
-  readonly leaving: Leaving | undefined
+  readonly leaving: ControlledShutdown | undefined
   readonly closing: Closing
 }
 
@@ -104,7 +104,7 @@ export class Chronik {
   readonly readiness: (when?: ReadyWhen) => Readiness
   /** Undefined where the node has no object store. */
   readonly tiers: TierAdmin | undefined
-  readonly #leaving: Leaving | undefined
+  readonly #leaving: ControlledShutdown | undefined
   readonly #closing: Closing
   #stopping: Promise<void> | undefined
 
@@ -327,7 +327,7 @@ async function startParts(asked: ChronikOptions, basis: StartBasis, closing: Clo
   const once = OnceInSync.watch(held)
   http.serve(served, (when) => readiness(controller, when?.inSync === true ? once : undefined))
   if (isCluster) closing.add('leaderships', () => node.leave(LEAVE_MS_MAX))
-  const leaving = isCluster ? Leaving.of(held, config['chronik.stop.wait.ms']) : undefined
+  const leaving = isCluster ? ControlledShutdown.of(held, config['chronik.stop.wait.ms']) : undefined
   closing.add('readiness', () => http.leave())
   closing.add('happenings', logHappenings(parts))
   env.log.info('serving', { event: 'node', node: nodeId, cluster: controller.image.clusterId })

@@ -37,7 +37,7 @@ interface Look {
   readonly waitsFor: string
 }
 
-export class Leaving {
+export class ControlledShutdown {
   readonly #options: LeavingOptions
   readonly #closed = Promise.withResolvers<void>()
   #isClosed = false
@@ -51,9 +51,9 @@ export class Leaving {
   }
 
   /** Undefined: the node is to stop at once. */
-  static of(node: Omit<LeavingOptions, 'waitMs'>, waitMs: number): Leaving | undefined {
+  static of(node: Omit<LeavingOptions, 'waitMs'>, waitMs: number): ControlledShutdown | undefined {
     if (waitMs === 0) return undefined
-    const leaving = new Leaving({ ...node, waitMs })
+    const leaving = new ControlledShutdown({ ...node, waitMs })
     node.closing.add('leaving', () => leaving.close())
     return leaving
   }
@@ -148,7 +148,7 @@ export class Leaving {
     const { stopOrder } = cluster
     if (!cluster.isUp(peer)) return 'is down'
     if (stopOrder.goesFirst(peer)) return 'stops first'
-    if (!cluster.isFit(peer)) return 'has a full or stalled disk, or is stopping'
+    if (!cluster.isLeaderEligible(peer)) return 'has a full or stalled disk, or is stopping'
     const isFresh = this.#nowMs - (cluster.upSinceMs(peer) ?? 0) < NOTICED_MS
     // They are to go on together. And whoever leads knows only of those whom it reaches what they lack.
     for (const other of cluster.peers) {

@@ -14,7 +14,7 @@ import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
 import { ObjectFolder } from '../objects/object-folder.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
-import type { OlderRecords } from '../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { TierCleaner } from '../tiering/clean/clean.ts'
@@ -95,7 +95,7 @@ export class ObjectStorage {
     return this.#fence.mayWrite()
   }
 
-  recordsOf(log: ReplicatedLog): OlderRecords {
+  recordsOf(log: ReplicatedLog): RemoteLog {
     return this.#reading.recordsOf({
       id: log.id,
       topic: () => this.#topicName(tieredPartitionOf(log.id).topicId),

@@ -86,7 +86,7 @@ export async function register(
 }
 
 /** What passes: also a full disk gets room again, for which this node may be needed. */
-const PASSING: ReadonlySet<ErrorCode> = new Set([
+const RETRIABLE: ReadonlySet<ErrorCode> = new Set([
   ErrorCode.NOT_CONTROLLER,
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.KAFKA_STORAGE_ERROR,
@@ -97,7 +97,7 @@ export async function untilDone(why: string, env: Env, command: () => Promise<Co
   for (;;) {
     const { errorCode, errorMessage } = await command()
     if (errorCode === ErrorCode.NONE) return
-    if (!PASSING.has(errorCode)) {
+    if (!RETRIABLE.has(errorCode)) {
       throw new Error(`a controller ${why} refused: ${errorMessage ?? errorCode}`)
     }
     env.log.warn(`the node is waiting for a controller ${why}`, { answer: errorMessage })

@@ -8,7 +8,7 @@ import type { Env } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
-import { type FoundPartition, type Route, ShardRouter } from '../replicated-log/partition-router.ts'
+import { type FoundPartition, type Route, PartitionRouter } from '../replicated-log/partition-router.ts'
 import type {
   TransactionJoin,
   TransactionJoinPort,
@@ -25,7 +25,7 @@ import { TransactionJoins } from './transaction-joins.ts'
 import type { TransactionMetadata } from './transaction-metadata.ts'
 import { declareTransactionMetrics } from './transaction-metrics.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
-import { type EndTransactionResult, TransactionShard } from './transaction-partition.ts'
+import { type EndTransactionResult, TransactionPartition } from './transaction-partition.ts'
 import type { TransactionRow } from './transaction-table.ts'
 import type { TransitionResult } from './transition-queue.ts'
 import type { AddPartitions, EndTransaction, InitTransactions, ProducerInPartition } from './transitions.ts'
@@ -40,7 +40,7 @@ export interface TransactionCoordinatorOptions {
 
 export class TransactionCoordinator implements TransactionJoinPort {
   readonly #options: TransactionCoordinatorOptions
-  readonly #router: ShardRouter<TransactionShard>
+  readonly #router: PartitionRouter<TransactionPartition>
   readonly #rpcs: BatchedRpcs
   readonly #retries: RetryClock
   readonly #bounds: BoundLog
@@ -67,9 +67,9 @@ export class TransactionCoordinator implements TransactionJoinPort {
       totalWeight: () => [...this.#router.all()].reduce((sum, { weight }) => sum + weight, 0),
       nextProducerId: () => cluster.nextProducerId(),
     }
-    this.#router = new ShardRouter({
+    this.#router = new PartitionRouter({
       log: env.log,
-      open: (log) => new TransactionShard({ ...shared, log }),
+      open: (log) => new TransactionPartition({ ...shared, log }),
       topic: {
         description: 'the transaction state topic',
         partitionCount: () => cluster.shardCount(),
@@ -204,12 +204,12 @@ export class TransactionCoordinator implements TransactionJoinPort {
     this.#orphans.hurry()
   }
 
-  #route(id: string): Route<TransactionShard> {
+  #route(id: string): Route<TransactionPartition> {
     if (isValidTransactionalId(id)) return this.#router.route(id)
     return { shard: undefined, errorCode: ErrorCode.INVALID_REQUEST }
   }
 
-  #serving(): TransactionShard[] {
+  #serving(): TransactionPartition[] {
     return [...this.#router.all()].filter(({ unavailable }) => unavailable === ErrorCode.NONE)
   }
 }

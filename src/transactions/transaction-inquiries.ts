@@ -6,13 +6,13 @@ import { ErrorCode } from '../protocol/error-codes.ts'
 import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { INQUIRY_RPC, type TransactionInquiry, type TransactionInquiryResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
-import type { TransactionShard } from './transaction-partition.ts'
+import type { TransactionPartition } from './transaction-partition.ts'
 import type { ProducerInPartition } from './transitions.ts'
 
 export interface TransactionInquiriesOptions {
   readonly cluster: Pick<TransactionCluster, 'shardCount' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
-  readonly shardAt: (partition: number) => TransactionShard | undefined
+  readonly shardAt: (partition: number) => TransactionPartition | undefined
 }
 
 const NOT_FOUND: number = ErrorCode.TRANSACTIONAL_ID_NOT_FOUND
@@ -32,8 +32,8 @@ export class TransactionInquiries {
   }
 
   /**
-   * A verdict for each transaction, as `TransactionShard.inquire` or, with `abort`, `TransactionShard.abort` gives it. It says "not held"
-   * only if every shard has confirmed that; where one is missing, it is COORDINATOR_NOT_AVAILABLE.
+   * A verdict for each transaction, as `TransactionPartition.inquire` or, with `abort`, `TransactionPartition.abort` gives it. It says "not
+   * held" only if every shard has confirmed that; where one is missing, it is COORDINATOR_NOT_AVAILABLE.
    */
   async ask(transactions: readonly ProducerInPartition[], abort = false): Promise<number[]> {
     const { cluster } = this.#options

@@ -12,13 +12,13 @@ import type { BatchedRpcs, SendItem } from './rpc/batched-rpc.ts'
 import { JOIN_RPC, type JoinRpcResult } from './rpc/messages.ts'
 import type { TransactionCluster } from './transaction-cluster.ts'
 import { isValidTransactionalId } from './transaction-records.ts'
-import type { TransactionShard } from './transaction-partition.ts'
+import type { TransactionPartition } from './transaction-partition.ts'
 import type { TransitionResult } from './transition-queue.ts'
 
 export interface TransactionJoinsOptions {
   readonly cluster: Pick<TransactionCluster, 'shardCount' | 'shardOf' | 'coordinatorOf' | 'caughtUp'>
   readonly rpcs: Pick<BatchedRpcs, 'open'>
-  readonly route: (transactionalId: string) => Route<TransactionShard>
+  readonly route: (transactionalId: string) => Route<TransactionPartition>
 }
 
 /** How a partition maps the coordinator's fatal errors. All others are retriable. */
@@ -80,7 +80,7 @@ export class TransactionJoins implements TransactionJoinPort {
 
   async #onShard(
     transactionalId: string,
-    act: (shard: TransactionShard) => Promise<TransitionResult>,
+    act: (shard: TransactionPartition) => Promise<TransitionResult>,
   ): Promise<JoinRpcResult> {
     const { shard } = this.#options.route(transactionalId)
     if (shard === undefined) return JOIN_RPC.unknown

@@ -7,7 +7,7 @@ import type { Env } from '../env/env.ts'
 import type { SeldomLog } from '../env/seldom-log.ts'
 import { Turns } from '../env/turns.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { shortened } from '../security/audit.ts'
 import type { MarkerRound, MarkerSender } from './marker-sender.ts'
@@ -34,7 +34,7 @@ import {
   type VerifyPartition,
 } from './transitions.ts'
 
-export interface TransactionShardOptions {
+export interface TransactionPartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
   readonly configs: () => BrokerConfigs
@@ -57,21 +57,21 @@ const COMMIT_TIMEOUT_MS = 5_000
 /** Looking at a row takes a small part of a step of `Turns`. */
 const STEPS_PER_ROW = 0.05
 
-export class TransactionShard {
-  readonly #options: TransactionShardOptions
+export class TransactionPartition {
+  readonly #options: TransactionPartitionOptions
   readonly #table: TransactionTable
-  readonly #shard: CoordinatorShard<TransactionRecord>
+  readonly #shard: CoordinatorPartition<TransactionRecord>
   readonly #queue: TransitionQueue
   /** The prepared transactions that this node is completing, by transactional id. */
   readonly #rounds = new Map<string, MarkerRound>()
   /** When the newest connection that added partitions to each Ongoing transaction was accepted. Only the leader knows. */
   readonly #connectedAtMs = new Map<string, number>()
 
-  constructor(options: TransactionShardOptions) {
+  constructor(options: TransactionPartitionOptions) {
     const { env, log, nextProducerId } = options
     this.#options = options
     this.#table = new TransactionTable(env.clock)
-    this.#shard = new CoordinatorShard<TransactionRecord>({
+    this.#shard = new CoordinatorPartition<TransactionRecord>({
       env,
       log,
       commitTimeoutMs: () => COMMIT_TIMEOUT_MS,

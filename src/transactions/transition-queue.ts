@@ -5,7 +5,7 @@
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { outcomeErrorCode } from '../replicated-log/coordinator-errors.ts'
-import type { CoordinatorShard } from '../replicated-log/coordinator-partition.ts'
+import type { CoordinatorPartition } from '../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { CoordinatorPosition } from '../replicated-log/transaction-ports.ts'
 import type { ProducerIdAndEpoch, TransactionMetadata } from './transaction-metadata.ts'
@@ -28,7 +28,7 @@ export interface TransitionResult {
 export interface TransitionQueueOptions {
   readonly clock: Clock
   readonly log: Pick<ReplicatedLog, 'readBarrier'>
-  readonly shard: CoordinatorShard<TransactionRecord>
+  readonly shard: CoordinatorPartition<TransactionRecord>
   readonly table: TransactionTable
   /** Undefined: none is available at the moment. */
   readonly nextProducerId: () => Promise<number | undefined>

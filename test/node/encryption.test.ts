@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { Consumer, Producer, stringDeserializers, stringSerializers } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
 import { TestAuthority } from '../../src/env/node/testing/certificates.ts'
-import type { Asker } from '../../src/security/authorizer.ts'
+import type { Requester } from '../../src/security/authorizer.ts'
 import { Chronik } from '../../src/server/chronik.ts'
 
 const TOPIC = 'sealed'
@@ -21,9 +21,9 @@ test('kafkajs writes and @platformatic/kafka reads, each by its certificate', as
   }
   const authority = new TestAuthority('authority')
   const own = authority.identity('node')
-  const askers = new Set<string>()
-  const allows = ({ principal, listener }: Asker): boolean => {
-    askers.add(`${listener} ${principal.type}:${principal.name}`)
+  const requesters = new Set<string>()
+  const allows = ({ principal, listener }: Requester): boolean => {
+    requesters.add(`${listener} ${principal.type}:${principal.name}`)
     return true
   }
   const node = await Chronik.start({
@@ -70,7 +70,7 @@ test('kafkajs writes and @platformatic/kafka reads, each by its certificate', as
     }
     await consumer.close(true)
     assert.deepEqual(read, ['from kafkajs', 'from platformatic'])
-    assert.deepEqual([...askers].toSorted(), ['LAN User:READER', 'LAN User:WRITER'])
+    assert.deepEqual([...requesters].toSorted(), ['LAN User:READER', 'LAN User:WRITER'])
   } finally {
     await node.stop()
     rmSync(directory, { recursive: true })

@@ -13,7 +13,7 @@ import type { ListedUser } from '../../src/client/admin/users.ts'
 import type { CommittedOffset, OffsetCommitter } from '../../src/client/consumer/group-offsets.ts'
 import type { ProducerIdentity } from '../../src/client/producer/produce-batch.ts'
 import type { LogRecord } from '../../src/records/read.ts'
-import type { AccessRule } from '../../src/security/acl-binding.ts'
+import type { AclBinding } from '../../src/security/acl-binding.ts'
 import { pack, unpack } from './packing.ts'
 
 export const fixturesDirectory = path.join(import.meta.dirname, 'fixtures')
@@ -61,7 +61,7 @@ export interface NotedBatch {
 
 export interface NotedSecurity {
   readonly users: readonly ListedUser[]
-  readonly acls: readonly AccessRule[]
+  readonly acls: readonly AclBinding[]
   readonly quotas: readonly ListedQuotas[]
 }
 

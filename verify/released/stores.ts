@@ -3,13 +3,13 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { addAccessRules, findAccessRules } from '../../src/client/admin/acls.ts'
+import { addAcls, findAcls } from '../../src/client/admin/acls.ts'
 import { alterQuotas, listQuotas } from '../../src/client/admin/quotas.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { listUsers, setPassword } from '../../src/client/admin/users.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
-import { type AccessRule, PatternType, Permission, WILDCARD } from '../../src/security/acl-binding.ts'
-import { EVERY_RULE } from '../../src/security/acl-index.ts'
+import { type AclBinding, PatternType, Permission, WILDCARD } from '../../src/security/acl-binding.ts'
+import { ANY_ACL } from '../../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../../src/security/rights.ts'
 import type { NotedSecurity } from './fixture.ts'
 import type { Notes } from './notes.ts'
@@ -17,7 +17,7 @@ import type { Notes } from './notes.ts'
 export const TIERED_TOPIC = 'tiered'
 
 /** On a resource that nobody uses, so that the fixture's anonymous clients may do everything else. */
-const ACL: AccessRule = {
+const ACL: AclBinding = {
   resourceType: AclResource.topic,
   resourceName: 'billing.',
   patternType: PatternType.prefixed,
@@ -59,14 +59,10 @@ export async function fillStores(cluster: Cluster, notes: Notes, replicas: numbe
   }
   await producer.close()
   await setPassword(cluster, 'billing', 'a password in a fixture')
-  await addAccessRules(cluster, [ACL])
+  await addAcls(cluster, [ACL])
   await alterQuotas(cluster, { user: 'billing' }, { producer_byte_rate: 1_000_000 })
 }
 
 export async function describeSecurity(cluster: Cluster): Promise<NotedSecurity> {
-  return {
-    users: await listUsers(cluster),
-    acls: await findAccessRules(cluster, EVERY_RULE),
-    quotas: await listQuotas(cluster),
-  }
+  return { users: await listUsers(cluster), acls: await findAcls(cluster, ANY_ACL), quotas: await listQuotas(cluster) }
 }

@@ -1,6 +1,6 @@
 // A planted error of nodes that are told to stop.
 
-import { Leaving } from '../../src/server/controlled-shutdown.ts'
+import { ControlledShutdown } from '../../src/server/controlled-shutdown.ts'
 import type { Bug } from './bugs.ts'
 import { replace } from './replace.ts'
 
@@ -10,6 +10,6 @@ export const STOPPING_BUGS: readonly Bug[] = [
     what: 'a node that is told to stop leaves at once, although another one is down, or leaves too',
     nodes: 3,
     needs: { faults: ['stop-some', 'long-down'], stopWaitMs: 4_000 },
-    plant: () => replace(Leaving.prototype, 'run', () => Promise.resolve()),
+    plant: () => replace(ControlledShutdown.prototype, 'run', () => Promise.resolve()),
   },
 ]

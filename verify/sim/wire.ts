@@ -87,7 +87,7 @@ function watched(connection: Connection, report: Report): Connection {
   }
 }
 
-const PASSING: ReadonlySet<number> = new Set([
+const RETRIABLE: ReadonlySet<number> = new Set([
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.NOT_ENOUGH_REPLICAS,
   ErrorCode.KAFKA_STORAGE_ERROR,
@@ -105,7 +105,7 @@ class Refusals {
     for (const { name, topicId, partitionResponses } of body.responses) {
       for (const { index, errorCode, errorMessage } of partitionResponses) {
         const where = `${name || topicId}-${index}`
-        if (PASSING.has(errorCode)) this.#followedTo.set(where, sent)
+        if (RETRIABLE.has(errorCode)) this.#followedTo.set(where, sent)
         else if (errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
           this.#followedTo.delete(where)
         } else if (ordinal <= (this.#followedTo.get(where) ?? 0)) {

@@ -1,7 +1,7 @@
 // Who calls the HTTP API is held to the same rights as who speaks the Kafka protocol, by the same authorizer.
 
 import { operationName } from '../../security/acl-binding.ts'
-import { type Asker, type Authorizer, quietly } from '../../security/authorizer.ts'
+import { type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
 import { type AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 import type { CallerVisit } from '../callers/visit.ts'
 import { ApiError } from '../errors.ts'
@@ -10,7 +10,7 @@ import type { NodeQuotas } from './quota-meter.ts'
 
 /** A request as the authorizer sees it. */
 export interface Caller {
-  readonly asker: Asker
+  readonly requester: Requester
   readonly authorizer: Authorizer
   readonly visit: CallerVisit
   readonly quotas: NodeQuotas | undefined
@@ -18,24 +18,24 @@ export interface Caller {
 
 /** What one request's handler asks the authorizer. Most denials only leave an item out of a list, so none is logged by itself. */
 export class HandlerQuestions {
-  readonly #caller: Pick<Caller, 'asker' | 'authorizer'>
+  readonly #caller: Pick<Caller, 'requester' | 'authorizer'>
   #lastDenied: Parameters<May> | undefined
 
-  constructor(caller: Pick<Caller, 'asker' | 'authorizer'>) {
+  constructor(caller: Pick<Caller, 'requester' | 'authorizer'>) {
     this.#caller = caller
   }
 
   readonly may: May = (operation, resource, name) => {
-    const { asker, authorizer } = this.#caller
-    if (quietly(authorizer).allows(asker, operation, resource, name)) return true
+    const { requester, authorizer } = this.#caller
+    if (quietly(authorizer).allows(requester, operation, resource, name)) return true
     this.#lastDenied = [operation, resource, name]
     return false
   }
 
   /** The handler refused the request: asked again, aloud, the authorizer logs the denial as it does any other. */
   logDenial(): void {
-    const { asker, authorizer } = this.#caller
-    if (this.#lastDenied !== undefined) authorizer.allows(asker, ...this.#lastDenied)
+    const { requester, authorizer } = this.#caller
+    if (this.#lastDenied !== undefined) authorizer.allows(requester, ...this.#lastDenied)
   }
 }
 
@@ -43,11 +43,11 @@ export class HandlerQuestions {
 export function checkNeeds(
   { needs }: Operation,
   params: Readonly<Record<string, string>>,
-  { asker, authorizer }: Pick<Caller, 'asker' | 'authorizer'>,
+  { requester, authorizer }: Pick<Caller, 'requester' | 'authorizer'>,
 ): void {
   if (needs === 'nothing') return
   const check = (operation: AclOperation, resource: AclResource, name: string): void => {
-    if (!authorizer.allows(asker, operation, resource, name)) {
+    if (!authorizer.allows(requester, operation, resource, name)) {
       throw notAllowed(operation, resource, name)
     }
   }
@@ -80,13 +80,13 @@ export async function* whileAllowed(
   pieces: AsyncIterable<string>,
   operation: Operation,
   params: Readonly<Record<string, string>>,
-  { asker, authorizer, visit }: Caller,
+  { requester, authorizer, visit }: Caller,
 ): AsyncIterable<string> {
   const quiet = quietly(authorizer)
   for await (const piece of pieces) {
     if (!visit.holds) return
     try {
-      checkNeeds(operation, params, { asker, authorizer: quiet })
+      checkNeeds(operation, params, { requester, authorizer: quiet })
     } catch (error) {
       if (error instanceof ApiError) return
       throw error

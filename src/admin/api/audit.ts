@@ -4,7 +4,7 @@
 import { auditedConfigValue } from '../../base/config/audited-value.ts'
 import type { Logger } from '../../env/env.ts'
 import { auditChange, type AuditOutcome } from '../../security/audit.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import type { Operation } from './operation.ts'
 
 type Values = Readonly<Record<string, unknown>>
@@ -28,7 +28,7 @@ const MESSAGES: Readonly<Record<AuditOutcome, string>> = {
   failed: 'a change over HTTP was rejected',
 }
 
-export function auditHttpChange(log: Logger, asker: Asker, change: HttpChange): void {
+export function auditHttpChange(log: Logger, requester: Requester, change: HttpChange): void {
   const { audit, summary } = change.operation
   if (audit === undefined || audit === 'none') return
   const input: Values = { ...(change.query as Values), ...(change.body as Values) }
@@ -42,7 +42,7 @@ export function auditHttpChange(log: Logger, asker: Asker, change: HttpChange): 
     .map(([name, value]) => [name === 'node' ? 'target' : name, fieldOf(name, value)] as const)
   const listed = audit.list && (change.answer as Values | undefined)?.[audit.list]
   const items = Array.isArray(listed) ? listed.map((item) => JSON.stringify(item)) : []
-  auditChange(log, asker, {
+  auditChange(log, requester, {
     action: audit.action,
     message: MESSAGES[change.outcome],
     outcome: change.outcome,

@@ -12,7 +12,7 @@ import type { LinkedTopics } from '../linked-topics.ts'
 import type { LossAdmin } from '../loss-admin.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { RegistryService } from '../../schema-registry/registry-service.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import type { ClusterWatch } from '../watch/cluster-watch.ts'
 import type { Feed } from '../watch/feed.ts'
 import type { AnswerOf, May, Operation, OperationInput, Visit } from './operation.ts'
@@ -57,7 +57,7 @@ export type Handlers<Table extends Readonly<Record<string, Operation>>> = {
     visit: Visit,
     meter: QuotaMeter,
     /** Absent only in tests. */
-    asker?: Asker,
+    requester?: Requester,
   ) => AnswerOf<Table[Name]> | Promise<AnswerOf<Table[Name]>>
 }
 

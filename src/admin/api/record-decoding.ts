@@ -9,7 +9,7 @@ import type { RegisteredSchema } from '../../schema-registry/resolve.ts'
 import { type DecodedPart, type DecodedParts, RecordDecoder, schemaIdText } from '../../schemas/records/decoder.ts'
 import type { FramedSchemaId } from '../../schemas/records/framing.ts'
 import { type PartFormats, primitivesOf, RECORD_PARTS } from '../../schemas/records/primitives.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import type { Here } from './here.ts'
 import { DECODED_CHARACTERS_MAX, SCAN_MS_MAX } from './operations/records.ts'
 import type { RecordJson } from './record-json.ts'
@@ -36,12 +36,12 @@ export class BrowserDecoding {
     registry: NonNullable<Here['registry']>,
     options: {
       readonly topic: string
-      readonly asker: Asker
+      readonly requester: Requester
       readonly formats: PartFormats
       readonly useRegistry: boolean
     },
   ) {
-    const { topic, asker, formats, useRegistry } = options
+    const { topic, requester, formats, useRegistry } = options
     this.#formats = formats
     this.#here = here
     this.#topic = topic
@@ -50,7 +50,7 @@ export class BrowserDecoding {
       codecs: registry,
       clock: this.#clock,
       parts: RECORD_PARTS.filter((part) => useRegistry && formats[part] === undefined),
-      resolve: (schemaId, subject) => this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, asker)),
+      resolve: (schemaId, subject) => this.#lookUp(schemaId, registry.resolve({ ...schemaId, subject }, requester)),
     })
   }
 

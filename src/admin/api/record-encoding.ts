@@ -11,7 +11,7 @@ import { isFramed, isSchemaIdHeader, type RecordPart } from '../../schemas/recor
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
 import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { SchemaSource } from '../../schemas/schema.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import { ApiError } from '../errors.ts'
 import type { Here } from './here.ts'
 import type { OperationInput } from './operation.ts'
@@ -35,7 +35,7 @@ const bad = (message: string): ApiError => new ApiError('BAD_REQUEST', message)
 /** Throws ApiError. */
 export async function encodedRecord(
   here: Here,
-  asker: Asker | undefined,
+  requester: Requester | undefined,
   { topic, body, headers }: { readonly topic: string; readonly body: Body; readonly headers: readonly RecordHeader[] },
 ): Promise<EncodedRecord> {
   const record: EncodedRecord = { key: null, value: null, headers, warnings: [] }
@@ -50,14 +50,18 @@ export async function encodedRecord(
     if (text === null || text === undefined) continue
     record[part] = bytesFrom(text, { base64: body.base64, field: part })
     if (subject !== undefined) {
-      record[part] = await withSchema(here, asker, { part, subject, text, message: body[`${part}Message`] })
+      record[part] = await withSchema(here, requester, { part, subject, text, message: body[`${part}Message`] })
       // Deserializers would prefer such a header to the new id.
       record.headers = record.headers.filter(({ key }) => !isSchemaIdHeader(key, part))
     } else if (format !== undefined && format !== 'string') {
       const bytes = encodePrimitive(text, format)
       if (typeof bytes === 'string') throw bad(`the ${part} ${bytes}`)
       record[part] = bytes
-    } else if (format === undefined && !isFramed(record, part) && (await hasSubject(here, asker, `${topic}-${part}`))) {
+    } else if (
+      format === undefined &&
+      !isFramed(record, part) &&
+      (await hasSubject(here, requester, `${topic}-${part}`))
+    ) {
       record.warnings.push(
         `the ${part} was written without a schema, although the subject ${topic}-${part} exists, so its consumers may fail on it; ` +
           `give ${part}Schema to encode it, or ${part}Format to write it as it is`,
@@ -69,7 +73,7 @@ export async function encodedRecord(
 
 async function withSchema(
   { registry }: Here,
-  asker: Asker | undefined,
+  requester: Requester | undefined,
   given: {
     readonly part: RecordPart
     readonly subject: string
@@ -78,11 +82,11 @@ async function withSchema(
   },
 ): Promise<Uint8Array> {
   const { part, subject, text, message } = given
-  if (registry === undefined || asker === undefined) {
+  if (registry === undefined || requester === undefined) {
     throw new ApiError('NOT_READY', 'the schema registry is not available')
   }
   const loaded = await registry.load()
-  const schema = await latestSchema(loaded, asker, subject)
+  const schema = await latestSchema(loaded, requester, subject)
   if (message !== undefined && schema.type !== 'PROTOBUF') {
     throw bad(`${part}Message is for Protobuf, but the type of ${subject} is ${schema.type}`)
   }
@@ -97,13 +101,13 @@ async function withSchema(
 
 async function latestSchema(
   loaded: LoadedRegistry,
-  asker: Asker,
+  requester: Requester,
   subject: string,
 ): Promise<SchemaSource & { readonly id: number; readonly version: number }> {
   try {
     const latest = { kind: 'version', subject, version: LATEST_VERSION, deleted: false } as const
-    const { id, version } = await loaded.registry.run(latest, asker)
-    const schema = await loaded.resolve({ id, subject }, asker)
+    const { id, version } = await loaded.registry.run(latest, requester)
+    const schema = await loaded.resolve({ id, subject }, requester)
     if (schema === undefined) throw bad(`the schema of ${subject} was deleted`)
     return { ...schema, id, version }
   } catch (error) {
@@ -114,15 +118,15 @@ async function latestSchema(
 }
 
 /** False also if the registry does not tell the caller in time: producing must not depend on the registry. */
-async function hasSubject(here: Here, asker: Asker | undefined, subject: string): Promise<boolean> {
+async function hasSubject(here: Here, requester: Requester | undefined, subject: string): Promise<boolean> {
   const { registry, admin, timers } = here
-  if (registry === undefined || asker === undefined) return false
+  if (registry === undefined || requester === undefined) return false
   // Without its topic the registry is empty, and need not be loaded.
   if (admin.partitionCount(SCHEMAS_TOPIC) === 0) return false
   const list = async (): Promise<readonly string[]> => {
     const request = { prefix: subject, deleted: 'without', latestOnly: false, offset: 0, limit: 1 } as const
     try {
-      return (await (await registry.load()).registry.run({ kind: 'subjects', ...request }, asker)).items
+      return (await (await registry.load()).registry.run({ kind: 'subjects', ...request }, requester)).items
     } catch (error) {
       if (error instanceof RegistryError) return []
       throw error

@@ -31,7 +31,7 @@ interface Served {
     may: May,
     visit: Visit,
     meter: QuotaMeter,
-    asker: Caller['asker'],
+    requester: Caller['requester'],
   ) => unknown
 }
 
@@ -88,7 +88,7 @@ async function answer(
   if (served === undefined) return methodNotAllowed(route)
   const { operation, handle } = served
   const { params, query } = pathParams(route.segments, segments, request.query)
-  const meter = new QuotaMeter(caller.quotas, caller.asker.principal, operation.quota)
+  const meter = new QuotaMeter(caller.quotas, caller.requester.principal, operation.quota)
   // Before authorization, as in the Kafka protocol: a denied request takes time too.
   await meter.admit(request.body)
   checkNeeds(operation, params, caller)
@@ -98,11 +98,11 @@ async function answer(
     body: bodyOf(operation.body, request),
   }
   const audit = (outcome: AuditOutcome, answer?: unknown): void =>
-    auditHttpChange(log, caller.asker, { operation, ...input, outcome, answer })
+    auditHttpChange(log, caller.requester, { operation, ...input, outcome, answer })
   const asked = new HandlerQuestions(caller)
   let value: unknown
   try {
-    value = await handle(input as never, here, asked.may, caller.visit, meter, caller.asker)
+    value = await handle(input as never, here, asked.may, caller.visit, meter, caller.requester)
   } catch (error) {
     const refusal = refusalOf(error)
     const isRejected = refusal !== undefined && (refusal.status < 500 || refusal.code === 'NOT_READY')

@@ -12,7 +12,7 @@ import type { LogHost } from '../../replicated-log/replicated-log.ts'
 export interface ClusterProbeOptions {
   readonly env: Pick<Env, 'disk' | 'timers'>
   readonly dataDir: string
-  readonly host: Pick<LogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isFit'>
+  readonly host: Pick<LogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isLeaderEligible'>
   readonly calls: Pick<Rpc, 'call' | 'handle'>
   /** Whether the peer's build has the RPC. */
   readonly knowsMethod: (peer: NodeId, method: number) => boolean
@@ -50,7 +50,7 @@ export class NodeClusterProbe implements ClusterProbe {
   }
 
   takesReplicas(nodeId: NodeId): boolean {
-    return this.#options.host.isFit(nodeId) && this.#options.isTrusted(nodeId)
+    return this.#options.host.isLeaderEligible(nodeId) && this.#options.isTrusted(nodeId)
   }
 
   async diskOf(nodeId: NodeId): Promise<DiskUsage | undefined> {

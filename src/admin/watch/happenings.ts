@@ -18,7 +18,7 @@ export interface HappeningsOptions {
   readonly nodeId: NodeId
   readonly broker: Pick<Broker, 'partitions' | 'cluster'>
   readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'onChange'>
-  readonly host: Pick<LogHost, 'isFit' | 'storageFull' | 'leaves' | 'inSync'>
+  readonly host: Pick<LogHost, 'isLeaderEligible' | 'storageFull' | 'leaves' | 'inSync'>
   readonly metrics: Metrics
 }
 

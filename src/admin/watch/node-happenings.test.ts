@@ -25,7 +25,7 @@ function said(...looks: readonly Partial<State>[]): string[][] {
     nodeId: asNodeId(1),
     controller: state,
     host: {
-      isFit: () => state.fit,
+      isLeaderEligible: () => state.fit,
       get storageFull() {
         return state.storageFull
       },

@@ -10,7 +10,7 @@ export interface NodeHappeningsOptions {
   readonly log: Logger
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'controllerId'>
-  readonly host: Pick<LogHost, 'isFit' | 'storageFull' | 'leaves'>
+  readonly host: Pick<LogHost, 'isLeaderEligible' | 'storageFull' | 'leaves'>
   readonly metrics: Metrics
 }
 
@@ -66,7 +66,7 @@ export class NodeHappenings {
   /** That it is full is said by the storage. */
   #lookAtDisk(): void {
     const { log, nodeId, host } = this.#options
-    const stalled = !host.isFit(nodeId) && !host.storageFull && !host.leaves
+    const stalled = !host.isLeaderEligible(nodeId) && !host.storageFull && !host.leaves
     if (stalled && !this.#stalled) {
       log.warn('the disk is stalled: leaderships are moving to other nodes', { event: 'disk' })
     }

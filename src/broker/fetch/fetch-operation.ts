@@ -173,7 +173,7 @@ export class FetchOperation implements ActiveFetch {
       answer.then(release, () => undefined)
       return true
     }
-    if (isUrgent(answer) || answer.readElsewhere !== undefined) return true
+    if (isUrgent(answer) || answer.readRemote !== undefined) return true
     const bytes = this.#countReadable(entry, answer, entry.maxBytes)
     release(answer)
     this.#readableBytes += bytes - entry.readableBytes
@@ -195,7 +195,7 @@ export class FetchOperation implements ActiveFetch {
    * If more records follow, it counts as full, because waiting would add nothing. (Kafka fills up with a part of the next batch.)
    */
   #countReadable(entry: FetchEntry, answer: FetchAnswer, maxBytes: number): number {
-    if (answer.readElsewhere !== undefined) return 0
+    if (answer.readRemote !== undefined) return 0
     const bytes = recordBytesOf(answer)
     return entry.hasMoreAfter(answer, this.#limits.readCommitted) ? Math.max(bytes, maxBytes) : bytes
   }

@@ -135,7 +135,7 @@ export class FetchReader {
     if (this.#isCancelled) return release(answer)
     entry.answer = answer
     budget.endRead(limit, recordBytesOf(answer))
-    if (answer.readElsewhere !== undefined) {
+    if (answer.readRemote !== undefined) {
       this.#remote ??= new RemoteFetch(this.#limits.maxBytes, this.#onRemoteArrived)
       this.#remote.begin(entry, answer)
     } else if (limit < entry.maxBytes && answer.records === undefined && !budget.isEmpty) {

@@ -2,12 +2,12 @@
 // only while all of this stays the same.
 
 import type { Clock } from '../../env/env.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 
 /** The choice of a replica depends on the ISR and on the health of nodes, whose changes no partition reports. */
 export const RESELECT_MS = 250
 
-export interface FetchConsumer extends Asker {
+export interface FetchConsumer extends Requester {
   readonly rack: string
   readonly readCommitted: boolean
 }

@@ -40,7 +40,7 @@ const listed = ({ topic, partition, fetchOffset }: Assigned) => ({
 async function clusterOf(t: TestContext, partitions: number) {
   const denied = new Set<string>()
   const authorized: string[] = []
-  const allows: Authorizer['allows'] = (_asker, _operation, _resource, name) => {
+  const allows: Authorizer['allows'] = (_requester, _operation, _resource, name) => {
     authorized.push(name)
     return !denied.has(name)
   }

@@ -6,7 +6,7 @@ import { ObjectStoreError } from '../../objects/object-store.ts'
 import type { FetchAnswer } from '../../partition/fetch.ts'
 import { produced } from '../../partition/testing/asking.ts'
 import { batchOf, fixture } from '../../partition/testing/fixture.ts'
-import { OlderDouble } from '../../partition/testing/fake-remote-log.ts'
+import { FakeRemoteLog } from '../../partition/testing/fake-remote-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { fetchOf } from '../testing/fetch-of.ts'
@@ -22,7 +22,7 @@ async function partitionOf(where: 'here' | 'older', valueBytes = VALUE_BYTES) {
     await produced(writer, batchOf(['x'.repeat(valueBytes)])).completed
   }
   if (where === 'here') return { log, older: undefined, partition: writer }
-  const older = new OlderDouble(log, log.highWatermark)
+  const older = new FakeRemoteLog(log, log.highWatermark)
   assert.ok(await log.release(older.end))
   const { partition } = fixture({ log, older })
   return { log, older, partition }

@@ -31,7 +31,7 @@ export class RemoteFetch {
 
   /** A partition for which no bytes are left is read by a later fetch. */
   begin(entry: FetchEntry, local: FetchAnswer): void {
-    const read = local.readElsewhere
+    const read = local.readRemote
     const maxBytes = Math.max(0, Math.min(entry.maxBytes, this.#bytesMax - this.#reservedBytes))
     const minOneBatch = this.#answers.size === 0
     if (read === undefined || (maxBytes === 0 && !minOneBatch)) return

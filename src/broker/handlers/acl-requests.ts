@@ -2,7 +2,7 @@
 
 import type { RequestOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
-import type { AccessRuleFilter } from '../../security/acl-binding.ts'
+import type { AclBindingFilter } from '../../security/acl-binding.ts'
 import { ruleHost } from '../../security/rule-host.ts'
 import type { Services } from '../services.ts'
 
@@ -12,7 +12,7 @@ export const NO_ACCESS_CONTROL =
 export const hasAccessControl = ({ config }: Pick<Services, 'config'>): boolean =>
   config['authorizer.class.name'] !== ''
 
-export const ruleFilter = (asked: RequestOf<typeof describeAcls>): AccessRuleFilter => ({
+export const ruleFilter = (asked: RequestOf<typeof describeAcls>): AclBindingFilter => ({
   resourceType: asked.resourceTypeFilter,
   resourceName: asked.resourceNameFilter,
   patternType: asked.patternTypeFilter,

@@ -1,8 +1,8 @@
-// A request may name some things that the asker may have, and others that it may not: the first are dealt with as if they had been
+// A request may name some things that the requester may have, and others that it may not: the first are dealt with as if they had been
 // asked for alone, the others are refused.
 
 export interface Deciding<Item, Result> {
-  /** What is answered for an item that the asker may not have; undefined: it may. */
+  /** What is answered for an item that the requester may not have; undefined: it may. */
   readonly refusalOf: (item: Item) => Result | undefined
   /** Not called where nothing is left to ask for. */
   readonly act: (allowed: readonly Item[]) => Promise<readonly Result[]>

@@ -2,7 +2,7 @@
 // about clients belong to the cluster.
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import type { Asker, Authorizer } from '../../security/authorizer.ts'
+import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 
 /** Of the types that have configs in Kafka; the others are refused for what they are. */
@@ -12,15 +12,15 @@ const BROKER_LOGGER = 8
 const CLIENT_METRICS = 16
 const GROUP = 32
 
-/** Undefined: the asker may. */
+/** Undefined: the requester may. */
 export function configRefusal(
   authorizer: Authorizer,
-  asker: Asker,
+  requester: Requester,
   operation: AclOperation,
   { resourceType, resourceName }: { readonly resourceType: number; readonly resourceName: string },
 ): ErrorCode | undefined {
   const unless = (resource: AclResource, name: string, refusal: ErrorCode): ErrorCode | undefined =>
-    authorizer.allows(asker, operation, resource, name) ? undefined : refusal
+    authorizer.allows(requester, operation, resource, name) ? undefined : refusal
   switch (resourceType) {
     case TOPIC:
       return unless(AclResource.topic, resourceName, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
@@ -47,14 +47,14 @@ interface AlteredResource {
  */
 export function alterConfigsRefusal(
   authorizer: Authorizer,
-  asker: Asker,
+  requester: Requester,
   resource: AlteredResource,
 ): ErrorCode | undefined {
-  const refusal = configRefusal(authorizer, asker, AclOperation.alterConfigs, resource)
+  const refusal = configRefusal(authorizer, requester, AclOperation.alterConfigs, resource)
   if (refusal !== undefined || resource.resourceType !== GROUP) return refusal
   const isAllowed = resource.configs
     .filter(({ name }) => name === 'errors.deadletterqueue.topic.name')
     .map(({ value }) => value?.trim() ?? '')
-    .every((topic) => topic === '' || authorizer.allows(asker, AclOperation.write, AclResource.topic, topic))
+    .every((topic) => topic === '' || authorizer.allows(requester, AclOperation.write, AclResource.topic, topic))
   return isAllowed ? undefined : ErrorCode.TOPIC_AUTHORIZATION_FAILED
 }

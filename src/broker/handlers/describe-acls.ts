@@ -3,7 +3,7 @@
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
-import { type AccessRule, filterProblem } from '../../security/acl-binding.ts'
+import { type AclBinding, filterProblem } from '../../security/acl-binding.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
@@ -42,7 +42,7 @@ function refused(errorCode: ErrorCode, errorMessage: string | null): Response {
   return { throttleTimeMs: 0, errorCode, errorMessage, resources: [] }
 }
 
-function byResource(rules: Iterable<AccessRule>): Resource[] {
+function byResource(rules: Iterable<AclBinding>): Resource[] {
   const resources = new Map<string, Resource & { readonly acls: object[] }>()
   for (const rule of rules) {
     const { resourceType, resourceName, patternType, principal, host, operation } = rule

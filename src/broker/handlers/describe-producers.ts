@@ -6,7 +6,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeProducers } from '../../protocol/messages/describe-producers.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
 import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
@@ -55,13 +55,13 @@ export class DescribeProducersHandler implements ApiHandler<Request, Response> {
     }
   }
 
-  #describe(asker: Asker, topic: string, index: number): PartitionAnswer {
+  #describe(requester: Requester, topic: string, index: number): PartitionAnswer {
     const name = { topic, topicId: ZERO_UUID, index }
-    const partition = findPartition(this.#services, asker, AclOperation.read, name)
+    const partition = findPartition(this.#services, requester, AclOperation.read, name)
     if (typeof partition === 'number') return refused(index, partition)
-    const { inStep, state } = partition.producers
+    const { isLoaded, state } = partition.producers
     // They are being read from its log: the client comes again.
-    if (!inStep) return refused(index, ErrorCode.NOT_LEADER_OR_FOLLOWER)
+    if (!isLoaded) return refused(index, ErrorCode.NOT_LEADER_OR_FOLLOWER)
     return {
       partitionIndex: index,
       errorCode: ErrorCode.NONE,

@@ -48,7 +48,7 @@ export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Respo
     const refusals: TopicAnswer[] = []
     for (const name of asked) {
       if (authorizer.allows(context, describe, AclResource.topic, name)) names.push(name)
-      // Of all topics, those that the asker may not know are left out.
+      // Of all topics, those that the requester may not know are left out.
       else if (!all) refusals.push(refused(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED))
     }
     const topics: TopicAnswer[] = []

@@ -50,7 +50,7 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
     )
   }
 
-  /** Undefined: the asker may know the group or the transactional id. */
+  /** Undefined: the requester may know the group or the transactional id. */
   #refusalOf(context: RequestContext, keyType: number, key: string): ErrorCode | undefined {
     const { authorizer } = this.#services
     const mayKnow = (resource: AclResource): boolean => authorizer.allows(context, AclOperation.describe, resource, key)

@@ -1,9 +1,9 @@
-// The partition that a request names, by name or by topic id, or the error that says why it is not here, or not for the asker.
+// The partition that a request names, by name or by topic id, or the error that says why it is not here, or not for the requester.
 
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import { type AclOperation, AclResource } from '../../security/rights.ts'
 import type { Services } from '../services.ts'
 
@@ -17,9 +17,9 @@ export interface AskedPartition {
   readonly index: number
 }
 
-/** What the asker is about to do with it. */
+/** What the requester is about to do with it. */
 export interface Use {
-  readonly asker: Asker
+  readonly requester: Requester
   /** Undefined: a right on the whole cluster allows it. */
   readonly operation: AclOperation | undefined
 }
@@ -30,14 +30,14 @@ export interface Use {
  */
 export function findPartition(
   services: FinderServices,
-  asker: Asker,
-  /** What the asker is about to do with it; undefined: a right on the whole cluster allows it. */
+  requester: Requester,
+  /** What the requester is about to do with it; undefined: a right on the whole cluster allows it. */
   operation: AclOperation | undefined,
   { topic, topicId, index }: AskedPartition,
 ): Partition | ErrorCode {
   const { partitions, controller, authorizer } = services
   const isAllowed = (name: string): boolean =>
-    operation === undefined || authorizer.allows(asker, operation, AclResource.topic, name)
+    operation === undefined || authorizer.allows(requester, operation, AclResource.topic, name)
   const byId = topicId !== ZERO_UUID
   const partition = byId ? partitions.getById(topicId, index) : partitions.get(topic, index)
   if (partition !== undefined) {
@@ -58,15 +58,15 @@ export function findPartition(
  */
 export class PartitionFinder {
   readonly #services: FinderServices
-  readonly #asker: Asker
+  readonly #requester: Requester
   readonly #operation: AclOperation
   /** The last partition that was found and authorized. */
   #last: AskedPartition | undefined
   #siblings: readonly (Partition | undefined)[] | undefined
 
-  constructor(services: FinderServices, asker: Asker, operation: AclOperation) {
+  constructor(services: FinderServices, requester: Requester, operation: AclOperation) {
     this.#services = services
-    this.#asker = asker
+    this.#requester = requester
     this.#operation = operation
   }
 
@@ -76,7 +76,7 @@ export class PartitionFinder {
       const sibling = this.#siblings?.[asked.index]
       if (sibling !== undefined) return sibling
     }
-    const partition = findPartition(this.#services, this.#asker, this.#operation, asked)
+    const partition = findPartition(this.#services, this.#requester, this.#operation, asked)
     if (typeof partition === 'number') return partition
     this.#last = asked
     this.#siblings = this.#services.partitions.ofTopic(partition.topicId)

@@ -136,7 +136,7 @@ export function groupApiHandlers(services: GroupServices): {
 } {
   const { authorizer, groups } = services
   const offsets = new GroupOffsets(services)
-  /** Of one group, which the asker must be allowed to use so. */
+  /** Of one group, which the requester must be allowed to use so. */
   const inGroup = <Request extends { readonly groupId: string }, Response>(
     operation: AclOperation,
     call: Call<Request, Response>,

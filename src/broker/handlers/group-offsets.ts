@@ -1,4 +1,4 @@
-// OffsetCommit, OffsetFetch and OffsetDelete: what a group committed is told and changed only for topics that the asker may know or
+// OffsetCommit, OffsetFetch and OffsetDelete: what a group committed is told and changed only for topics that the requester may know or
 // read. The group coordinator does the rest, as if the others had not been asked for.
 
 import type {

@@ -76,7 +76,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
     return { ...this.#respond(context, request, topics), errorCode: error }
   }
 
-  /** Names that do not exist and are to be created; of those that the asker may know. */
+  /** Names that do not exist and are to be created; of those that the requester may know. */
   #missing(context: RequestContext, request: Request, topics: readonly TopicAsked[]): string[] {
     const { config, controller } = this.#services
     if (!request.allowAutoTopicCreation || !config['auto.create.topics.enable']) return []
@@ -96,7 +96,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
     return authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
   }
 
-  /** Those that the asker may create. */
+  /** Those that the requester may create. */
   #creatable(context: RequestContext, missing: readonly string[]): readonly string[] {
     const { authorizer } = this.#services
     const { create } = AclOperation
@@ -191,7 +191,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
   }
 }
 
-/** Those that are missing, and that the asker may not create. */
+/** Those that are missing, and that the requester may not create. */
 function refusalsOf(missing: readonly string[], creatable: readonly string[]): ReadonlyMap<string, ErrorCode> {
   if (missing.length === creatable.length) return new Map()
   const may = new Set(creatable)

@@ -64,10 +64,10 @@ test('each mechanism lets in who knows the password, as that user', async (t) =>
   const { authorizer, open } = await loginRig(t)
   for (const mechanism of LOGIN_MECHANISMS) {
     for (let round = 0; round < 2; round++) {
-      authorizer.askers.length = 0
+      authorizer.requesters.length = 0
       const connection = await open({ mechanism, user: 'alice', password: 'wonder=land, é' })
       await connection.request(APIS.Metadata, () => topics)
-      const names = new Set(authorizer.askers.map(({ principal }) => principal.name))
+      const names = new Set(authorizer.requesters.map(({ principal }) => principal.name))
       assert.deepEqual([...names], ['alice'], mechanism)
     }
   }
@@ -275,5 +275,5 @@ test('a login by a token holds as long as the token', async (t) => {
   assert.equal(answer.errorCode, 0)
   assert.ok(answer.sessionLifetimeMs > 0 && answer.sessionLifetimeMs <= 100_000)
   await client.send(APIS.Metadata, 12, topics)
-  assert.equal(authorizer.askers.at(-1)?.principal.name, 'orders')
+  assert.equal(authorizer.requesters.at(-1)?.principal.name, 'orders')
 })

@@ -17,7 +17,7 @@ export const isTransactional = ({ isRestore, records }: ProduceEntry): boolean =
 export function needsPreparation(batch: ProduceEntry): boolean {
   const { target } = batch
   if (typeof target === 'number') return target === ErrorCode.NOT_LEADER_OR_FOLLOWER
-  return !target.producers.inStep || validatesSchemaIds(target.config) || isTransactional(batch)
+  return !target.producers.isLoaded || validatesSchemaIds(target.config) || isTransactional(batch)
 }
 
 /** Calls `append` with freshly resolved targets; synchronously if there is nothing to wait for. */
@@ -57,7 +57,7 @@ function whenLoaded(
   for (const { target, topic, topicId } of batches) {
     if (target === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
       waits.push(partitions.whenOpen([controller.image.topicsById.get(topicId)?.name ?? topic]))
-    } else if (typeof target !== 'number' && !target.producers.inStep) {
+    } else if (typeof target !== 'number' && !target.producers.isLoaded) {
       waits.push(target.producers.settled())
     }
   }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
-import type { Asker, Authorizer } from '../../security/authorizer.ts'
+import type { Requester, Authorizer } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { logInOn, passwordOf } from './logins.ts'
 import { rigFor } from './requests.ts'
@@ -13,17 +13,17 @@ export type Rule = (operation: AclOperation, resource: AclResource, name: string
 /** Decides by a rule that a test may change, and remembers what it was asked for. */
 export class Recorder implements Authorizer {
   readonly asked = new Set<string>()
-  readonly askers: Asker[] = []
+  readonly requesters: Requester[] = []
   may: Rule = () => true
 
-  allows(asker: Asker, operation: AclOperation, resource: AclResource, name: string): boolean {
+  allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean {
     this.asked.add(right(operation, resource))
-    this.askers.push(asker)
+    this.requesters.push(requester)
     return this.may(operation, resource, name)
   }
 
-  allowsAny(asker: Asker, operation: AclOperation, resource: AclResource): boolean {
-    return this.allows(asker, operation, resource, '')
+  allowsAny(requester: Requester, operation: AclOperation, resource: AclResource): boolean {
+    return this.allows(requester, operation, resource, '')
   }
 }
 

@@ -1,19 +1,19 @@
 // `chronik acl`: add, list and remove access rules.
 
 import { Command } from 'commander'
-import { addAccessRules, findAccessRules, removeAccessRules } from '../../client/admin/acls.ts'
+import { addAcls, findAcls, removeAcls } from '../../client/admin/acls.ts'
 import {
-  type AccessRule,
-  type AccessRuleFilter,
+  type AclBinding,
+  type AclBindingFilter,
   ANYTHING,
   operationName,
   PatternType,
   Permission,
   resourceName,
-  RULE_OPERATIONS,
+  ACL_OPERATIONS,
   WILDCARD,
 } from '../../security/acl-binding.ts'
-import { EVERY_RULE } from '../../security/acl-index.ts'
+import { ANY_ACL } from '../../security/acl-index.ts'
 import { principalText, TOKEN_BEARER } from '../../security/principal.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -80,7 +80,7 @@ function add(world: () => DataWorld): Command {
       'allow write on --topic and --transactional-id, and read on a --group whose offsets it commits',
     )
     .option('--consumer', 'allow read on --topic and --group')
-    .addHelpText('after', `\nOperations: ${Object.keys(RULE_OPERATIONS).join(', ')}`)
+    .addHelpText('after', `\nOperations: ${Object.keys(ACL_OPERATIONS).join(', ')}`)
     .action(async (given: GivenRule) => {
       const grants = given.producer === true || given.consumer === true ? roleGrants(given) : listedGrants(given)
       const principal = whomOf(given)
@@ -90,12 +90,12 @@ function add(world: () => DataWorld): Command {
       if (rules.length === 0) throw usage('give the operations: --allow or --deny')
       const here = world()
       checkNewAcls(rules, (text) => here.say(text))
-      await withCluster(here, given, (cluster) => addAccessRules(cluster, rules))
+      await withCluster(here, given, (cluster) => addAcls(cluster, rules))
       here.say(`added ${plural(rules.length, 'ACL')}`)
     })
 }
 
-type Grant = Omit<AccessRule, 'principal' | 'host'>
+type Grant = Omit<AclBinding, 'principal' | 'host'>
 
 function listedGrants(given: GivenRule): Grant[] {
   const pattern = patternOf(given)
@@ -144,9 +144,9 @@ function list(world: () => DataWorld): Command {
         const { match: patternType } = PatternType
         const isExact = given.prefix === true || patternOf(given) === undefined
         const [first, ...filters] = filtersOf(given)
-        const found: AccessRule[] = []
-        for (const filter of [first ?? EVERY_RULE, ...filters]) {
-          found.push(...(await findAccessRules(cluster, isExact ? filter : { ...filter, patternType })))
+        const found: AclBinding[] = []
+        for (const filter of [first ?? ANY_ACL, ...filters]) {
+          found.push(...(await findAcls(cluster, isExact ? filter : { ...filter, patternType })))
         }
         return found.toSorted((a, b) => (sortKey(a) < sortKey(b) ? -1 : 1))
       })
@@ -173,8 +173,8 @@ function remove(world: () => DataWorld): Command {
       }
       const here = world()
       await withCluster(here, given, async (cluster) => {
-        const rules: AccessRule[] = []
-        for (const filter of filters) rules.push(...(await findAccessRules(cluster, filter)))
+        const rules: AclBinding[] = []
+        for (const filter of filters) rules.push(...(await findAcls(cluster, filter)))
         if (rules.length === 0) {
           here.say(`no ACLs match; ${suggested(here, given, 'acl list')} lists all ACLs`)
           return
@@ -183,7 +183,7 @@ function remove(world: () => DataWorld): Command {
           const question = `${table(rules)}Remove ${plural(rules.length, 'ACL')}?`
           await confirm(here, { question, command: self })
         }
-        await removeAccessRules(cluster, rules)
+        await removeAcls(cluster, rules)
         here.say(`removed ${plural(rules.length, 'ACL')}`)
       })
     })
@@ -199,16 +199,16 @@ function whomOf({ user, token }: GivenRule): string | null {
 }
 
 /** One for each operation that is given, or for all. */
-function filtersOf(given: GivenRule): AccessRuleFilter[] {
-  const filter = { ...EVERY_RULE, ...patternOf(given), principal: whomOf(given), host: given.host ?? null }
+function filtersOf(given: GivenRule): AclBindingFilter[] {
+  const filter = { ...ANY_ACL, ...patternOf(given), principal: whomOf(given), host: given.host ?? null }
   const permissions = permissionsOf(given)
   return permissions.length === 0 ? [filter] : permissions.map((one) => ({ ...filter, ...one }))
 }
 
-const isEverything = (filter: AccessRuleFilter): boolean =>
+const isEverything = (filter: AclBindingFilter): boolean =>
   Object.values(filter).every((value) => value === null || value === ANYTHING)
 
-const shown = (rule: AccessRule) => ({
+const shown = (rule: AclBinding) => ({
   principal: rule.principal,
   host: rule.host,
   permission: rule.permission === Permission.allow ? 'allow' : 'deny',
@@ -218,9 +218,9 @@ const shown = (rule: AccessRule) => ({
   prefix: rule.patternType === PatternType.prefixed,
 })
 
-const sortKey = (rule: AccessRule): string => JSON.stringify(Object.values(shown(rule)))
+const sortKey = (rule: AclBinding): string => JSON.stringify(Object.values(shown(rule)))
 
-function table(rules: readonly AccessRule[]): string {
+function table(rules: readonly AclBinding[]): string {
   const rows = rules.map((rule) => {
     const { principal, host, permission, operation, resource, name, prefix } = shown(rule)
     return [principal, host, permission, operation, resource, prefix ? `${name}…` : name]

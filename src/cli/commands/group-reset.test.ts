@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { addAccessRules, removeAccessRules } from '../../client/admin/acls.ts'
+import { addAcls, removeAcls } from '../../client/admin/acls.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
@@ -31,12 +31,12 @@ test('a dry run of reset-offsets fails where the ACLs refuse the real run', asyn
         operation: AclOperation.describe,
         permission: ALLOW,
       }
-      await cluster.settle(addAccessRules(client, [onlyDescribe]))
+      await cluster.settle(addAcls(client, [onlyDescribe]))
       const [dry, real] = [await shell.run(reset), await shell.run(`${reset} --execute`)]
       assert.deepEqual([dry.code, real.code], [1, 1], dry.said)
       for (const { said } of [dry, real]) assert.match(said, error)
       assert.match(dry.out, /orders/)
-      await cluster.settle(removeAccessRules(client, [onlyDescribe]))
+      await cluster.settle(removeAcls(client, [onlyDescribe]))
       await shell.out(reset)
       await shell.out(`${reset} --execute`)
     }

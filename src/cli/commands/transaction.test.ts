@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
-import { addAccessRules } from '../../client/admin/acls.ts'
-import { type AccessRule, PatternType, Permission } from '../../security/acl-binding.ts'
+import { addAcls } from '../../client/admin/acls.ts'
+import { type AclBinding, PatternType, Permission } from '../../security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../security/rights.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
@@ -106,7 +106,7 @@ test('a principal without the ACLs is not told that there are no transactions, a
     shell.start(`produce ${id} --transactional-id ${id}`, { input: 'x\n', open: true })
   }
   await secured.pass(3000)
-  const allow = (resource: number, name: string, user: string): AccessRule => ({
+  const allow = (resource: number, name: string, user: string): AclBinding => ({
     resourceType: resource,
     resourceName: name,
     patternType: PatternType.literal,
@@ -116,7 +116,7 @@ test('a principal without the ACLs is not told that there are no transactions, a
     permission: Permission.allow,
   })
   await secured.settle(
-    addAccessRules(secured.client(), [
+    addAcls(secured.client(), [
       allow(AclResource.topic, 'hidden', 'ANONYMOUS'),
       allow(AclResource.transactionalId, 'hidden', 'other'),
       allow(AclResource.cluster, CLUSTER_NAME, 'ANONYMOUS'),

@@ -1,10 +1,10 @@
 // `chronik user`: who may log in.
 
 import { Command } from 'commander'
-import { addAccessRules } from '../../client/admin/acls.ts'
+import { addAcls } from '../../client/admin/acls.ts'
 import { listUsers, removeUser, setPassword } from '../../client/admin/users.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { type AccessRule, WILDCARD } from '../../security/acl-binding.ts'
+import { type AclBinding, WILDCARD } from '../../security/acl-binding.ts'
 import { DiskError } from '../../env/disk.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
 import { encrypts } from '../../security/security-protocol.ts'
@@ -74,7 +74,7 @@ function add(world: () => DataWorld): Command {
       }
       const isNew = await withCluster(here, given, async (cluster) => {
         const before = await listUsers(cluster)
-        if (rules.length > 0) await addAccessRules(cluster, rules)
+        if (rules.length > 0) await addAcls(cluster, rules)
         await setPassword(cluster, name, password)
         return !before.some((one) => one.name === name)
       })
@@ -86,7 +86,7 @@ function add(world: () => DataWorld): Command {
     })
 }
 
-function rulesFor(name: string, given: Add): readonly AccessRule[] {
+function rulesFor(name: string, given: Add): readonly AclBinding[] {
   const patterns = patternsOf(given)
   const permissions = permissionsOf(given)
   if ((patterns.length === 0) !== (permissions.length === 0)) {

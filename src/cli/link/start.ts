@@ -1,6 +1,6 @@
 // `chronik link start`: runs the link, and beside it the loops for metadata and progress.
 
-import { Waiting } from '../../backup/waiting.ts'
+import { Condition } from '../../backup/waiting.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { createLogger } from '../../env/node/logger.ts'
@@ -102,7 +102,7 @@ class Loops {
   isOver = false
   readonly #world: LinkWorld
   readonly #link: LinkRun
-  readonly #waiting = new Waiting()
+  readonly #waiting = new Condition()
   readonly #errors: unknown[] = []
 
   constructor(world: LinkWorld, link: LinkRun) {

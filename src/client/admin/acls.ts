@@ -3,18 +3,18 @@
 import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import { describeAcls } from '../../protocol/messages/describe-acls.ts'
-import type { AccessRule, AccessRuleFilter } from '../../security/acl-binding.ts'
+import type { AclBinding, AclBindingFilter } from '../../security/acl-binding.ts'
 import { atController } from './topics.ts'
 import { throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
-export const asCreation = ({ patternType, permission, ...rule }: AccessRule) => ({
+export const asCreation = ({ patternType, permission, ...rule }: AclBinding) => ({
   ...rule,
   resourcePatternType: patternType,
   permissionType: permission,
 })
 
-export const asFilter = (filter: AccessRuleFilter) => ({
+export const asFilter = (filter: AclBindingFilter) => ({
   resourceTypeFilter: filter.resourceType,
   resourceNameFilter: filter.resourceName,
   patternTypeFilter: filter.patternType,
@@ -25,7 +25,7 @@ export const asFilter = (filter: AccessRuleFilter) => ({
 })
 
 /** Throws KafkaError, RequestError, as all here. */
-export function findAccessRules(cluster: Cluster, filter: AccessRuleFilter): Promise<AccessRule[]> {
+export function findAcls(cluster: Cluster, filter: AclBindingFilter): Promise<AclBinding[]> {
   return atController(cluster, true, async (connection) => {
     const answer = await connection.request(describeAcls, () => asFilter(filter))
     throwIfError(answer.errorCode, 'list ACLs', answer.errorMessage)
@@ -44,7 +44,7 @@ export function findAccessRules(cluster: Cluster, filter: AccessRuleFilter): Pro
 }
 
 /** Those that are there already stay. */
-export async function addAccessRules(cluster: Cluster, rules: readonly AccessRule[]): Promise<void> {
+export async function addAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(createAcls, () => ({ creations: rules.map(asCreation) }))
     for (const { errorCode, errorMessage } of answer.results) {
@@ -54,7 +54,7 @@ export async function addAccessRules(cluster: Cluster, rules: readonly AccessRul
 }
 
 /** Exactly these; those that are gone already stay away. */
-export async function removeAccessRules(cluster: Cluster, rules: readonly AccessRule[]): Promise<void> {
+export async function removeAcls(cluster: Cluster, rules: readonly AclBinding[]): Promise<void> {
   await atController(cluster, true, async (connection) => {
     const answer = await connection.request(deleteAcls, () => ({ filters: rules.map(asFilter) }))
     for (const { errorCode, errorMessage } of answer.filterResults) {

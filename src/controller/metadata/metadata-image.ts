@@ -7,7 +7,7 @@ import { Level, LEVEL_FEATURE } from '../../base/format-level.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { LinkReport } from '../../base/link-report.ts'
 import type { TopicLink } from '../../base/topic-link.ts'
-import type { AccessRules } from '../../security/acl-index.ts'
+import type { AclIndex } from '../../security/acl-index.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { QuotaEntity, QuotaValues } from '../../security/client-quota.ts'
 import type { ScramCredential, ScramMechanism } from '../../security/sasl/scram-credential.ts'
@@ -45,7 +45,7 @@ export interface MetadataImage extends MembersImage {
   /** The first producer id that no block has been given from. */
   readonly nextProducerId: number
   /** Who may do what, where access control is on. */
-  readonly accessRules: AccessRules
+  readonly accessRules: AclIndex
   /** By `quotaEntityKey`. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuotaImage>
   /** What is in the bucket, also of topics that are deleted: their objects still have to be. */

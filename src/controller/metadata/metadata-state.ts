@@ -3,7 +3,7 @@
 import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import { PersistentMap } from '../../base/persistent-map.ts'
 import type { TierState } from '../../base/tier-state.ts'
-import { AccessRules } from '../../security/acl-index.ts'
+import { AclIndex } from '../../security/acl-index.ts'
 import type { MetadataImage, TopicImage } from './metadata-image.ts'
 import { kindOf, type MetadataRecord } from './metadata-records.ts'
 import type { PartitionKey } from '../reassignment/membership.ts'
@@ -49,7 +49,7 @@ export const EMPTY_METADATA: MetadataState = {
   metadataGroup: undefined,
   partitionCount: 0,
   nextProducerId: 0,
-  accessRules: AccessRules.EMPTY,
+  accessRules: AclIndex.EMPTY,
   clientQuotas: PersistentMap.empty(),
   tiers: PersistentMap.empty(),
   formerManifests: PersistentMap.empty(),

@@ -6,7 +6,7 @@ import { errorName } from '../../protocol/error-codes.ts'
 import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
 import { consumerProtocolAssignment, consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
 import { readRecordBatches } from '../../replicated-log/record-batches.ts'
-import { decodeShardRecord, StoredGroups } from '../stored-groups.ts'
+import { decodeOffsetsTopicRecord, StoredGroups } from '../stored-groups.ts'
 import { ConsumerRig } from '../testing/consumer-rig.ts'
 import { CONSUMER_GROUP_KIND } from './consumer-group.ts'
 
@@ -131,7 +131,7 @@ test('a converted group loads from every compacted form of its log', async () =>
     for (const [i, record] of records.entries()) {
       const isOutdated = keys.slice(i + 1, cleanedBelow).includes(keys[i]!)
       if (isOutdated || (dropsTombstones && i < cleanedBelow && record.value === null)) continue
-      const decoded = decodeShardRecord(record)
+      const decoded = decodeOffsetsTopicRecord(record)
       if (decoded !== undefined && decoded.type !== 'offset') stored.apply(decoded)
     }
     const group = stored.all.get('g')

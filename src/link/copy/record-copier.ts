@@ -1,7 +1,7 @@
 // The record path of a link: the backup's reader fetches from the source's leaders while the restore's sender writes to the destination's.
 
 import { ClusterFollower } from '../../backup/cluster-follower.ts'
-import { Waiting } from '../../backup/waiting.ts'
+import { Condition } from '../../backup/waiting.ts'
 import { assert } from '../../base/assert.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'
@@ -51,7 +51,7 @@ export class RecordCopier {
   readonly #follower: ClusterFollower<PartitionCopy>
   readonly #sender: RecordSender<PartitionCopy, Result>
   readonly #quietLog: QuietLog
-  readonly #room = new Waiting()
+  readonly #room = new Condition()
   readonly #health: PartitionHealth
   readonly #fetchSize: TransferSize
   readonly #writeSize = new TransferSize(2 * PARTITION_BYTES)

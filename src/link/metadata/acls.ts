@@ -1,14 +1,14 @@
 // Keeps the ACLs that a link created equal to the source's (decision 0053).
 
 import type { LinkProblem, Severity } from '../../base/link-report.ts'
-import { asCreation, asFilter, findAccessRules } from '../../client/admin/acls.ts'
+import { asCreation, asFilter, findAcls } from '../../client/admin/acls.ts'
 import { describeConfig } from '../../client/admin/configs.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { createAcls } from '../../protocol/messages/create-acls.ts'
 import { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import {
-  type AccessRule,
+  type AclBinding,
   ANYTHING,
   lengthProblem,
   PatternType,
@@ -36,44 +36,44 @@ const EVERY_ACL = {
 }
 
 /** Stored in the ledger. */
-const keyOf = (acl: AccessRule): string =>
+const keyOf = (acl: AclBinding): string =>
   JSON.stringify([
     [acl.resourceType, acl.patternType, acl.resourceName],
     [acl.principal, ruleHost(acl.host), acl.operation, acl.permission],
   ])
 
-const isDeny = ({ permission }: AccessRule): boolean => permission === Permission.deny
-const isAllow = (acl: AccessRule): boolean => !isDeny(acl)
-const isOnTopics = ({ resourceType, resourceName }: AccessRule): boolean =>
+const isDeny = ({ permission }: AclBinding): boolean => permission === Permission.deny
+const isAllow = (acl: AclBinding): boolean => !isDeny(acl)
+const isOnTopics = ({ resourceType, resourceName }: AclBinding): boolean =>
   resourceType === AclResource.topic && !resourceName.startsWith(SUBJECT_RESOURCE_PREFIX)
 
 /** The ACL with which an operator stops the source's producers before a promotion. */
-const isWriteFence = (acl: AccessRule): boolean =>
+const isWriteFence = (acl: AclBinding): boolean =>
   isDeny(acl) &&
   isOnTopics(acl) &&
   acl.operation === AclOperation.write &&
   acl.principal === 'User:*' &&
   acl.host === WILDCARD
 
-const isOnOneTopic = (acl: AccessRule): boolean =>
+const isOnOneTopic = (acl: AclBinding): boolean =>
   isOnTopics(acl) && acl.patternType === PatternType.literal && acl.resourceName !== WILDCARD
 
-const covers = (acl: AccessRule, resourceName: string): boolean =>
+const covers = (acl: AclBinding, resourceName: string): boolean =>
   takesPattern({ resourceName, patternType: PatternType.match }, acl.patternType, acl.resourceName)
 
 /** Whether some resource falls under both. */
-const overlap = (a: AccessRule, b: AccessRule): boolean =>
+const overlap = (a: AclBinding, b: AclBinding): boolean =>
   a.resourceType === b.resourceType && (covers(a, b.resourceName) || covers(b, a.resourceName))
 
-function whyMatchesNobody({ host, principal }: AccessRule): string | undefined {
+function whyMatchesNobody({ host, principal }: AclBinding): string | undefined {
   if (host.includes('/')) return 'address ranges are not supported'
   return /^(User|Token):/.test(principal) ? undefined : 'no client has this type of principal'
 }
 
 /** Undefined: the cluster has no authorizer. */
-export async function readAcls(cluster: Cluster): Promise<AccessRule[] | undefined> {
+export async function readAcls(cluster: Cluster): Promise<AclBinding[] | undefined> {
   try {
-    return await findAccessRules(cluster, EVERY_ACL)
+    return await findAcls(cluster, EVERY_ACL)
   } catch (error) {
     if (error instanceof KafkaError && error.error === 'SECURITY_DISABLED') return undefined
     throw error
@@ -88,21 +88,21 @@ const HELD_BACK = "it would allow what an ACL that can't be copied restricts"
 class Differences {
   readonly problems: LinkProblem[] = []
   /** The ACLs whose absence or presence here allows more than the source does. */
-  readonly unenforced: AccessRule[] = []
+  readonly unenforced: AclBinding[] = []
   refusal: string | undefined
 
-  note(severity: Severity, acl: AccessRule, message: string): void {
+  note(severity: Severity, acl: AclBinding, message: string): void {
     this.problems.push({ kind: 'acl', severity, name: ruleText(acl), message })
   }
 
-  failedToRestrict(acl: AccessRule, reason: string): void {
+  failedToRestrict(acl: AclBinding, reason: string): void {
     this.note('error', acl, reason)
     this.unenforced.push(acl)
     this.refusal ??= `ACL "${ruleText(acl)}": ${reason}`
   }
 
   /** Those of the grants that overlap no failed restriction. */
-  safe(grants: readonly AccessRule[]): AccessRule[] {
+  safe(grants: readonly AclBinding[]): AclBinding[] {
     return grants.filter((acl) => {
       const isSafe = !this.unenforced.some((other) => mayOverlap(acl, other))
       if (!isSafe) this.note('error', acl, `not followed: ${HELD_BACK}`)
@@ -112,7 +112,7 @@ class Differences {
 }
 
 /** An ACL with a pattern type that is unknown here may cover any name. */
-const mayOverlap = (acl: AccessRule, other: AccessRule): boolean =>
+const mayOverlap = (acl: AclBinding, other: AclBinding): boolean =>
   other.patternType === PatternType.literal || other.patternType === PatternType.prefixed
     ? overlap(acl, other)
     : acl.resourceType === other.resourceType
@@ -150,7 +150,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
   }
   const added = missing.filter((acl) => !withheld.has(acl))
   const removed = revoked.filter((acl) => !withheld.has(acl))
-  let changed: readonly AccessRule[] = added
+  let changed: readonly AclBinding[] = added
   if (!options.dryRun) {
     await options.beforeChange?.()
     await ledger.add(added.map(keyOf))
@@ -175,19 +175,19 @@ async function aclsMax(cluster: Cluster): Promise<number> {
   return Number(entries.find((entry) => entry.name === 'chronik.acls.max')?.value ?? Infinity)
 }
 
-const add: SendItems<AccessRule> = async (connection, acls) =>
+const add: SendItems<AclBinding> = async (connection, acls) =>
   (await connection.request(createAcls, () => ({ creations: acls.map(asCreation) }))).results
 
-const remove: SendItems<AccessRule> = async (connection, acls) =>
+const remove: SendItems<AclBinding> = async (connection, acls) =>
   (await connection.request(deleteAcls, () => ({ filters: acls.map(asFilter) }))).filterResults
 
 /** Returns the ACLs that it has added or removed. */
 async function apply(
   cluster: Cluster,
-  { added, removed }: Record<'added' | 'removed', readonly AccessRule[]>,
+  { added, removed }: Record<'added' | 'removed', readonly AclBinding[]>,
   differences: Differences,
-): Promise<AccessRule[]> {
-  const change = async (send: SendItems<AccessRule>, acls: readonly AccessRule[]): Promise<AccessRule[]> => {
+): Promise<AclBinding[]> {
+  const change = async (send: SendItems<AclBinding>, acls: readonly AclBinding[]): Promise<AclBinding[]> => {
     const refused = await needing('Alter on this cluster', changeInBatches(cluster, acls, send))
     for (const [acl, reason] of refused) {
       if (isDeny(acl) === (send === add)) differences.failedToRestrict(acl, reason)
@@ -206,10 +206,10 @@ async function apply(
 
 /** The changes that could affect applications which have moved here, and those that would grant too much without them. */
 function withheldOf(
-  { missing, revoked }: Record<'missing' | 'revoked', readonly AccessRule[]>,
+  { missing, revoked }: Record<'missing' | 'revoked', readonly AclBinding[]>,
   promoted: readonly string[],
-): ReadonlySet<AccessRule> {
-  const concernsPromoted = (acl: AccessRule): boolean =>
+): ReadonlySet<AclBinding> {
+  const concernsPromoted = (acl: AclBinding): boolean =>
     promoted.some((topic) => !isOnTopics(acl) || covers(acl, topic))
   const restrictions = [...missing.filter(isDeny), ...revoked.filter(isAllow)].filter(concernsPromoted)
   const grants = [...missing.filter(isAllow), ...revoked.filter(isDeny)].filter(
@@ -218,9 +218,9 @@ function withheldOf(
   return new Set([...restrictions, ...grants])
 }
 
-function wantedOf(source: readonly AccessRule[], { includesTopic }: LinkScope, differences: Differences): AccessRule[] {
+function wantedOf(source: readonly AclBinding[], { includesTopic }: LinkScope, differences: Differences): AclBinding[] {
   const wideAllows = source.filter((acl) => isAllow(acl) && !isOnOneTopic(acl))
-  const invalidAllows = new Map<AccessRule, string>()
+  const invalidAllows = new Map<AclBinding, string>()
   const wanted = source.filter((acl) => {
     const isException = (): boolean => isDeny(acl) && wideAllows.some((allow) => overlap(acl, allow))
     if (isOnOneTopic(acl) && !includesTopic(acl.resourceName) && !isException()) return false

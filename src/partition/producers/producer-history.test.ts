@@ -29,7 +29,7 @@ const STEPS = [
 ] as const
 type Step = (typeof STEPS)[number]
 
-const PASSING: ReadonlySet<number> = new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_ENOUGH_REPLICAS])
+const RETRIABLE: ReadonlySet<number> = new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_ENOUGH_REPLICAS])
 
 /** A batch that was not acknowledged yet. */
 interface Sent {
@@ -103,7 +103,7 @@ class Producer {
     const result = this.partition.produce({ ...batch, inSyncReplicas: this.#inSyncReplicas })
     if (result.kind === 'refused') {
       // Also what was sent before the answer to an earlier one came: librdkafka begins a new epoch where it hears of its sequence.
-      assert.ok(PASSING.has(result.error), `${result.error}: ${result.message}`)
+      assert.ok(RETRIABLE.has(result.error), `${result.error}: ${result.message}`)
       sent.state = 'failed'
       return
     }

@@ -23,7 +23,7 @@ test('producer state rolls back with the log', async () => {
   produced(partition, batchOf(['b'], producer(1)))
   log.loseLeadership()
   log.truncate({ epoch: asLeaderEpoch(1), offset: asOffset(1) })
-  assert.equal(partition.producers.inStep, false)
+  assert.equal(partition.producers.isLoaded, false)
   await partition.producers.settled()
   log.autoCommit = true
   log.lead()
@@ -152,11 +152,11 @@ test('the log start can move past damage once a committed snapshot from there on
   assert.ok(isMoved)
   assert.equal(log.beforeLogStart(asOffset(2)), undefined)
   // The rest is still damaged, and until it is healed nobody with an id can write.
-  assert.ok(!again.producers.inStep)
+  assert.ok(!again.producers.isLoaded)
   log.read = read
   clock.ms += 2_000
   await again.producers.settled()
-  assert.ok(again.producers.inStep)
+  assert.ok(again.producers.isLoaded)
 })
 
 test('a deletion that a stopping node overtakes leaves the records, and with them what is known of producers', async () => {
@@ -263,7 +263,7 @@ test('rebuilds of a node wait for each other', async () => {
   rebuilds.run(() => (release = () => rebuilds.release()))
   const { partition: restarted } = fixture({ log, rebuilds })
   await Promise.resolve()
-  assert.equal(restarted.producers.inStep, false)
+  assert.equal(restarted.producers.isLoaded, false)
   release()
   await restarted.producers.settled()
   assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)

@@ -17,7 +17,7 @@ import { errorText, runLimited } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { ProducerState } from './producer-state.ts'
 import { readOrSkip, SavedProducers } from './saved-producers.ts'
-import { SequenceJudge } from './sequence-validator.ts'
+import { SequenceValidator } from './sequence-validator.ts'
 
 /** A restart replays at most about this much per partition. */
 const SNAPSHOT_BYTES = 16 * 1024 * 1024
@@ -33,7 +33,7 @@ const KEPT_AFTER_REBUILD_MS = 3_600_000
 
 export class ProducerTracker {
   readonly state = new ProducerState()
-  readonly judge: SequenceJudge
+  readonly judge: SequenceValidator
   readonly #log: ReplicatedLog
   readonly #clock: Clock
   readonly #logger: Logger
@@ -82,7 +82,7 @@ export class ProducerTracker {
     this.#rebuilds = options.rebuilds
     this.#snapshots = new SavedProducers(options.log, options.logger, options.formatLevel)
     this.#beganMs = options.clock.nowMs() - options.clock.monotonicMs()
-    this.judge = new SequenceJudge({
+    this.judge = new SequenceValidator({
       log: options.log,
       state: this.state,
       isLoaded: () => this.#isLoaded,
@@ -93,7 +93,7 @@ export class ProducerTracker {
   }
 
   /** Whether the state covers the whole log, so that sequences can be judged. */
-  get inStep(): boolean {
+  get isLoaded(): boolean {
     return this.#isLoaded
   }
 

@@ -24,7 +24,7 @@ export interface SequenceJudgeOptions {
   readonly nowMs: () => number
 }
 
-export class SequenceJudge {
+export class SequenceValidator {
   readonly #options: SequenceJudgeOptions
   readonly #missing = new MissingBatches()
 

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
-import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { produced } from '../testing/asking.ts'
 import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
@@ -14,7 +14,7 @@ import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
 const SECOND = 1000
 
 /** Has copies of the segments that it is given. */
-class Bucket implements OlderRecords {
+class Bucket implements RemoteLog {
   state: TierState | undefined
   segments: readonly SegmentInfo[] = []
   asked = 0
@@ -22,7 +22,7 @@ class Bucket implements OlderRecords {
   /** Called while it is asked. */
   meanwhile = (): void => {}
   abortedIn = () => Promise.resolve([])
-  verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
+  verifiedUpTo: RemoteLog['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
 
   keep(segments: readonly SegmentInfo[], end = 1): void {
     this.segments = segments

@@ -8,7 +8,7 @@ import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { Clock } from '../../env/env.ts'
-import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { FutureSegments } from './future-segments.ts'
@@ -28,7 +28,7 @@ type Replica = Pick<ReplicatedLog, 'epochs' | 'highWatermark' | 'localStart' | '
 export class OldSegments {
   readonly #log: Replica
   readonly #clock: Clock
-  readonly #older: OlderRecords | undefined
+  readonly #older: RemoteLog | undefined
   readonly #untimed: UntimedSegments
   readonly #future: FutureSegments
   /** Of those in the bucket. */
@@ -36,7 +36,7 @@ export class OldSegments {
   /** The first one in the bucket, as long as that begins there: it alone says on most days that nothing is to be done. */
   #first: { readonly start: Offset; readonly segment: SegmentInfo } | undefined
 
-  constructor(log: Replica, clock: Clock, older: OlderRecords | undefined) {
+  constructor(log: Replica, clock: Clock, older: RemoteLog | undefined) {
     this.#log = log
     this.#clock = clock
     this.#older = older

@@ -2,12 +2,12 @@
 
 import { asLeaderEpoch, asOffset, type Offset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
-import type { AbortedRange, OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { type ReadRequest, type StoredBytes, StoreError } from '../../storage/store.ts'
 
 /** Holds a copy of what a log had up to `end`. */
-export class OlderDouble implements OlderRecords {
+export class FakeRemoteLog implements RemoteLog {
   readonly #copy = new ReplicatedLogDouble()
   readonly end: Offset
   failure: Error | undefined
@@ -15,7 +15,7 @@ export class OlderDouble implements OlderRecords {
   bucket: Promise<void> | undefined
   reads = 0
   aborted: readonly AbortedRange[] = []
-  verifiedUpTo: OlderRecords['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
+  verifiedUpTo: RemoteLog['verifiedUpTo'] = (_from, to) => Promise.resolve(to)
 
   constructor(log: ReplicatedLogDouble, end: Offset) {
     this.end = end

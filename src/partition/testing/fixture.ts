@@ -6,7 +6,7 @@ import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import type { Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { buildBatch, type BatchOptions } from '../../records/build.ts'
-import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Partition } from '../partition.ts'
@@ -50,7 +50,7 @@ export function fixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
     readonly log?: Log
     readonly config?: Partial<TopicConfigs>
     readonly rebuilds?: Limiter
-    readonly older?: OlderRecords
+    readonly older?: RemoteLog
   } = {},
 ) {
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)

@@ -52,7 +52,7 @@ export async function fetchCommitted(partition: Partition, from: number, maxByte
     ...bounds,
     readCommitted: true,
   })
-  return (await answer.readElsewhere?.(bounds)) ?? answer
+  return (await answer.readRemote?.(bounds)) ?? answer
 }
 
 /** Filters one response as Kafka's consumer does. */

@@ -29,7 +29,7 @@ const LOAD_RETRY_MS = 1_000
 
 export interface AbortedIndexOptions {
   readonly log: ReplicatedLog
-  readonly producers: Pick<ProducerTracker, 'inStep' | 'state'>
+  readonly producers: Pick<ProducerTracker, 'isLoaded' | 'state'>
   readonly clock: Clock
   readonly logger: Logger
   /** Bounds how many partitions of a node scan their logs at once. */
@@ -88,7 +88,7 @@ export class AbortedIndex {
     const mayRetry = clock.monotonicMs() - (this.#failedAtMs ?? -Infinity) >= LOAD_RETRY_MS
     if (this.#status !== 'unloaded' || !mayRetry) return this.#loading
     if (this.#log.logEnd.offset <= this.#log.localStart) return this.#loadEmpty([])
-    if (!producers.inStep) return this.#loading
+    if (!producers.isLoaded) return this.#loading
     const { ledger } = producers.state
     if (ledger.lastMarkerOffset < 0) return this.#loadEmpty([...ledger.allOpen()])
     this.#status = 'loading'
@@ -236,8 +236,8 @@ export class AbortedIndex {
   }
 
   #skipIfNoLocalMarker(): void {
-    const { inStep, state } = this.#options.producers
-    if (!inStep || state.ledger.lastMarkerOffset >= this.#log.localStart) return
+    const { isLoaded, state } = this.#options.producers
+    if (!isLoaded || state.ledger.lastMarkerOffset >= this.#log.localStart) return
     for (const open of state.ledger.allOpen()) this.#open.set(open.producerId, open.firstOffset)
     this.#next = this.#log.logEnd.offset
   }

@@ -119,7 +119,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   }
 
   async writeMarker(marker: TransactionMarker): Promise<ErrorCode> {
-    if (!this.#producers.inStep) await this.#producers.settled()
+    if (!this.#producers.isLoaded) await this.#producers.settled()
     const unavailable = this.#unavailable(marker.leaderEpoch)
     if (unavailable !== ErrorCode.NONE) return unavailable
     const obsolete = this.#obsolete(marker)
@@ -131,7 +131,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
 
   unendedTransactions(): readonly UnendedTransaction[] {
     const { role } = this.#log
-    if (role.kind !== 'leader' || !this.#producers.inStep) return []
+    if (role.kind !== 'leader' || !this.#producers.isLoaded) return []
     return Array.from(this.#producers.state.ledger.allOpen(), (open) => {
       const { producerId, producerEpoch, firstOffset, lastOffset } = open
       const endOffset = lastOffset + 1
@@ -155,7 +155,7 @@ export class PartitionTransactions implements TransactionParticipant, Transactio
   #unavailable(leaderEpoch = -1): ErrorCode {
     const notLeader = checkLeader(this.#log.role, leaderEpoch)
     if (notLeader !== ErrorCode.NONE) return notLeader
-    if (!this.#producers.inStep) return ErrorCode.NOT_LEADER_OR_FOLLOWER
+    if (!this.#producers.isLoaded) return ErrorCode.NOT_LEADER_OR_FOLLOWER
     this.#options.forgetCopiedProducers()
     // A marker would take an offset that the restore or the link needs.
     const isBlocked = !this.isEnabled || this.#options.isReadOnly()

@@ -13,7 +13,7 @@ import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { StoreError } from '../../storage/store.ts'
 import { decodeProducerImage, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
 import { batchOf, fixture, NOW_MS } from '../testing/fixture.ts'
-import { OlderDouble } from '../testing/fake-remote-log.ts'
+import { FakeRemoteLog } from '../testing/fake-remote-log.ts'
 import { dataBatch, fetchCommitted, markerBatch, readCommitted } from '../testing/transactional.ts'
 import { decodeAbortedCheckpoint } from './aborted-checkpoint.ts'
 import { TXNINDEX_ENTRIES_MAX } from './aborted-list.ts'
@@ -140,7 +140,7 @@ test('a marker that was uncommitted at the snapshot does not move the LSO after 
 
 test('records from the bucket come with its aborted transactions', async () => {
   const { log, partition: before } = mixed()
-  const older = new OlderDouble(log, asOffset(2))
+  const older = new FakeRemoteLog(log, asOffset(2))
   older.aborted = await before.abortedIn(asOffset(0), asOffset(2))
   before.producers.snapshotWanted()
   assert.ok(await log.release(asOffset(2)))
@@ -157,7 +157,7 @@ test('a replica that lost its snapshots still asks the bucket for aborted transa
     log.append(batch)
   }
   log.commit()
-  const older = new OlderDouble(log, asOffset(2))
+  const older = new FakeRemoteLog(log, asOffset(2))
   older.aborted = await before.abortedIn(asOffset(0), asOffset(2))
   assert.ok(await log.release(asOffset(2)))
   before.close()

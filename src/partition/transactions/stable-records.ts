@@ -4,7 +4,7 @@
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
-import type { AbortedRange, OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type StoredBytes, StoreError } from '../../storage/store.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
@@ -15,7 +15,7 @@ const NONE: readonly AbortedRange[] = []
 
 export interface StableRecordsOptions {
   readonly log: ReplicatedLog
-  readonly older: OlderRecords | undefined
+  readonly older: RemoteLog | undefined
   readonly producers: ProducerTracker
   readonly index: AbortedIndex
   readonly formatLevel: () => number
@@ -32,7 +32,7 @@ export class StableRecords {
   get lastStableOffset(): Offset | undefined {
     const { log, producers, index } = this.#options
     if (this.#hasNoTransactions) return log.highWatermark
-    if (!producers.inStep || !index.isLoaded) return undefined
+    if (!producers.isLoaded || !index.isLoaded) return undefined
     const stable = producers.state.ledger.lastStableOffset(log.highWatermark)
     return asOffset(Math.max(stable, log.logStart))
   }
@@ -103,12 +103,12 @@ export class StableRecords {
 
   get #hasNoTransactions(): boolean {
     const { producers, formatLevel } = this.#options
-    return producers.inStep ? producers.state.ledger.isUnused : formatLevel() < Level.TRANSACTIONS
+    return producers.isLoaded ? producers.state.ledger.isUnused : formatLevel() < Level.TRANSACTIONS
   }
 
   /** A transaction that spans the border is in both lists, and only the bucket is sure to know where it begins. */
   async #acrossBorder(
-    older: OlderRecords,
+    older: RemoteLog,
     { from, border, to }: Record<'from' | 'border' | 'to', Offset>,
   ): Promise<readonly AbortedRange[]> {
     const local = await this.abortedIn(border, to)

@@ -19,7 +19,7 @@ import type { TransportContext } from './transport-context.ts'
 /** A session that lasted so long was a good one: the next dial need not hesitate. */
 const GOOD_SESSION_MS = 1_000
 /** What comes and goes while nodes start and stop. */
-const PASSING: ReadonlySet<DialFault> = new Set([
+const RETRIABLE: ReadonlySet<DialFault> = new Set([
   'unknown-name',
   'no-name-server',
   'refused',
@@ -313,7 +313,7 @@ export class PeerLinks implements OutgoingOwner, IncomingOwner {
     this.#mismatch = OTHER_IDENTITY.has(fault) ? 'identity' : undefined
     const address = hostPort(this.#address)
     const fields = { event: 'node', node: this.#address.nodeId, address, lane, reason }
-    if (!PASSING.has(fault)) {
+    if (!RETRIABLE.has(fault)) {
       const cause = `dial ${this.#address.nodeId} ${fault}`
       this.#context.quietLog.write('warn', cause, 'could not connect to a node', fields)
       return

@@ -328,7 +328,7 @@ export class LogHostDouble implements LogHost {
     return nodeId === undefined ? undefined : { nodeId, epoch: role.epoch }
   }
 
-  isFit(): boolean {
+  isLeaderEligible(): boolean {
     return true
   }
 

@@ -51,7 +51,7 @@ class Node {
         if (first?.raft.role === 'leader') return { nodeId: one, epoch: first.raft.term }
         return this.leader
       },
-      isFit: (node) => !this.unfit.has(node),
+      isLeaderEligible: (node) => !this.unfit.has(node),
     })
   }
 

@@ -35,7 +35,7 @@ export interface TransferNode {
   groups(): Iterable<RaftGroup>
   leaderOf(id: LogId): { readonly nodeId: NodeId; readonly epoch: LeaderEpoch } | undefined
   /** Up, and its disk answers and has room (law R8). */
-  isFit(node: NodeId): boolean
+  isLeaderEligible(node: NodeId): boolean
 }
 
 const WATCH_MS = 10
@@ -139,7 +139,7 @@ export class LeaderTransfers {
   /** Only a leader knows of anybody who is caught up. */
   #canTake(group: RaftGroup, node: NodeId): boolean {
     const isVoter = group.voters.some(({ nodeId }) => nodeId === node)
-    return isVoter && this.#node.isFit(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
+    return isVoter && this.#node.isLeaderEligible(node) && group.followers.isCaughtUp(node, BEHIND_MS_MAX)
   }
 
   async #here(id: LogId, to: NodeId): Promise<TransferOutcome> {
@@ -198,7 +198,7 @@ export class LeaderTransfers {
       return leader.nodeId === to ? 'done' : 'not-leader'
     }
     // A target that is stopping does not campaign. When all nodes stop together, the wait would use up the time for closing storage.
-    return this.#nowMs >= untilMs || !this.#node.isFit(to) ? 'timed-out' : undefined
+    return this.#nowMs >= untilMs || !this.#node.isLeaderEligible(to) ? 'timed-out' : undefined
   }
 }
 

@@ -1,7 +1,7 @@
 // Authorization. A subject's ACLs are those of the topic resource `/subjects/NAME`, so that Kafka's tools can manage them.
 
 import { operationName } from '../../security/acl-binding.ts'
-import { allowsOnCluster, type Asker, type Authorizer, quietly } from '../../security/authorizer.ts'
+import { allowsOnCluster, type Requester, type Authorizer, quietly } from '../../security/authorizer.ts'
 import { AclOperation, AclResource, SUBJECT_RESOURCE_PREFIX } from '../../security/rights.ts'
 import { RegistryError } from '../errors.ts'
 import { GLOBAL_SCOPE } from '../subjects.ts'
@@ -42,17 +42,17 @@ const OPERATIONS: Readonly<Record<RegistryCommandKind, AclOperation | null>> = {
 
 export class RegistryAccess {
   readonly #authorizer: Authorizer
-  readonly #asker: Asker
+  readonly #requester: Requester
 
-  constructor(authorizer: Authorizer, asker: Asker) {
+  constructor(authorizer: Authorizer, requester: Requester) {
     this.#authorizer = authorizer
-    this.#asker = asker
+    this.#requester = requester
   }
 
   /** For filtering: a denial is not logged. */
   allows(operation: AclOperation, subject: string): boolean {
     const name = SUBJECT_RESOURCE_PREFIX + subject
-    return quietly(this.#authorizer).allows(this.#asker, operation, AclResource.topic, name)
+    return quietly(this.#authorizer).allows(this.#requester, operation, AclResource.topic, name)
   }
 
   /** The global scope is the cluster resource. Throws RegistryError. */
@@ -60,8 +60,8 @@ export class RegistryAccess {
     const isGlobal = scope === GLOBAL_SCOPE
     const name = SUBJECT_RESOURCE_PREFIX + scope
     const isAllowed = isGlobal
-      ? allowsOnCluster(this.#authorizer, this.#asker, operation)
-      : this.#authorizer.allows(this.#asker, operation, AclResource.topic, name)
+      ? allowsOnCluster(this.#authorizer, this.#requester, operation)
+      : this.#authorizer.allows(this.#requester, operation, AclResource.topic, name)
     if (isAllowed) return
     const resource = isGlobal ? 'the cluster' : `the topic resource ${name}`
     throw new RegistryError(
@@ -80,7 +80,7 @@ export class RegistryAccess {
     if (readable !== undefined) return readable
     // Asked again so that the denial is logged.
     const name = SUBJECT_RESOURCE_PREFIX + (all[0]?.subject ?? '')
-    this.#authorizer.allows(this.#asker, read, AclResource.topic, name)
+    this.#authorizer.allows(this.#requester, read, AclResource.topic, name)
     throw new RegistryError(
       'forbidden',
       'Not authorized: the ACL operation read on a subject that has this schema is required.',

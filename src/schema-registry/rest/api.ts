@@ -1,7 +1,7 @@
 // Routes an authenticated HTTP request to the registry, audits it, and encodes the response.
 
 import type { HttpRequest, HttpResponse } from '../../env/http.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import { isRegistryChange, type RegistryCommand } from '../commands/commands.ts'
 import { RegistryError } from '../errors.ts'
@@ -31,9 +31,9 @@ export class RegistryApi {
     this.#options = options
   }
 
-  async answer(request: RegistryHttpRequest, asker: Asker): Promise<RegistryHttpResponse> {
+  async answer(request: RegistryHttpRequest, requester: Requester): Promise<RegistryHttpResponse> {
     try {
-      const value = await this.#route(request, asker)
+      const value = await this.#route(request, requester)
       const contentType = REGISTRY_MEDIA_TYPE
       if (value === undefined) return { status: 204, contentType, body: '' }
       const body = value instanceof RawBody ? value.body : JSON.stringify(value)
@@ -44,7 +44,7 @@ export class RegistryApi {
     }
   }
 
-  #route({ method, path, query, body }: RegistryHttpRequest, asker: Asker): Promise<unknown> {
+  #route({ method, path, query, body }: RegistryHttpRequest, requester: Requester): Promise<unknown> {
     const all = segmentsOf(path)
     const hasContext = all[0] === 'contexts' && all.length > 2
     const segments = hasContext ? all.slice(2) : all
@@ -69,26 +69,26 @@ export class RegistryApi {
       clusterId: this.#options.cluster.clusterId(),
       schemaBytesMax: this.#options.configs()['chronik.schema.registry.schema.bytes.max'],
     })
-    const audited = (command: RegistryCommand) => this.#run(command, asker)
+    const audited = (command: RegistryCommand) => this.#run(command, requester)
     const run = (command: RegistryCommand) =>
       runAtFeatureLevel(this.#options.cluster, audited as RunRegistryCommand, command)
     return found.route(request, run as RunRegistryCommand)
   }
 
-  async #run(command: RegistryCommand, asker: Asker): Promise<unknown> {
+  async #run(command: RegistryCommand, requester: Requester): Promise<unknown> {
     const { log, timers } = this.#options.env
     // Pages of a list that come from this node's own table would otherwise follow each other without a turn of the event loop.
     if ('after' in command) await new Promise<void>((resolve) => timers.soon(resolve))
-    if (!isRegistryChange(command)) return this.#registry.run(command, asker)
+    if (!isRegistryChange(command)) return this.#registry.run(command, requester)
     try {
-      const result = await this.#registry.run(command, asker)
-      auditRegistryChange(log, asker, { change: command, outcome: 'done', result })
+      const result = await this.#registry.run(command, requester)
+      auditRegistryChange(log, requester, { change: command, outcome: 'done', result })
       return result
     } catch (error) {
       const isRefusal = error instanceof RegistryError && !isUnknownOutcome(error)
       // The authorizer has logged a denial.
       if (!isRefusal || error.status !== 403) {
-        auditRegistryChange(log, asker, { change: command, outcome: isRefusal ? 'failed' : 'unknown' })
+        auditRegistryChange(log, requester, { change: command, outcome: isRefusal ? 'failed' : 'unknown' })
       }
       throw error
     }

@@ -2,7 +2,7 @@
 
 import type { LogFields, Logger } from '../../env/env.ts'
 import { type AuditAction, auditChange, type AuditOutcome } from '../../security/audit.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import type { RegistryChangeKind, RegistryCommand, RegistryResult } from '../commands/commands.ts'
 
 type Change = RegistryCommand<RegistryChangeKind>
@@ -27,12 +27,12 @@ const MESSAGES: Readonly<Record<AuditOutcome, string>> = {
 
 export function auditRegistryChange(
   log: Logger,
-  asker: Asker,
+  requester: Requester,
   { change, outcome, result }: { change: Change; outcome: AuditOutcome; result?: unknown },
 ): void {
   const fields = fieldsOf(change, result)
   if (fields === undefined) return
-  auditChange(log, asker, { action: ACTIONS[change.kind], message: MESSAGES[outcome], outcome, fields })
+  auditChange(log, requester, { action: ACTIONS[change.kind], message: MESSAGES[outcome], outcome, fields })
 }
 
 /** Undefined: nothing was changed. Serializers repeat their registrations at every start. */

@@ -11,7 +11,7 @@ import { UNCOMPRESSED_BYTES_MAX } from '../../records/codecs.ts'
 import { BadBatchError, type LogRecord, recordsOf, TooManyPartsError } from '../../records/read.ts'
 import { RECORD_ERRORS_MAX, type RecordError } from '../../records/validate.ts'
 import { readSchemaId, SCHEMA_ID_HEADERS } from '../../schemas/records/framing.ts'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import { nodePrincipal } from '../../security/principal.ts'
 import type { RegistryOptions } from '../cluster.ts'
 import type { SchemaIdQuestion } from '../commands/commands.ts'
@@ -48,7 +48,7 @@ interface Use {
 export class SchemaIdValidator {
   readonly #registry: Pick<SchemaRegistry, 'run'>
   readonly #env: RegistryOptions['env']
-  readonly #asker: Asker
+  readonly #requester: Requester
   readonly #refused: Counter
   /** When each valid id was asked about, on the monotonic clock; oldest first. */
   readonly #valid = new Map<string, number>()
@@ -59,7 +59,7 @@ export class SchemaIdValidator {
     this.#env = options.env
     this.#refused = refused
     const principal = nodePrincipal(options.cluster.nodeId)
-    this.#asker = { principal, clientHost: '', listener: '', via: 'node' }
+    this.#requester = { principal, clientHost: '', listener: '', via: 'node' }
   }
 
   check(
@@ -117,7 +117,7 @@ export class SchemaIdValidator {
     }
     const askedMs = this.#env.clock.monotonicMs()
     const asking = this.#registry
-      .run({ kind: 'validateId', ...question }, this.#asker)
+      .run({ kind: 'validateId', ...question }, this.#requester)
       .then((problem) => {
         this.#valid.delete(key)
         if (problem === null) this.#valid.set(key, askedMs)

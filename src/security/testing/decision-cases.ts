@@ -2,11 +2,11 @@
 // Names, principals and hosts are few and alike, so that most questions meet several rules.
 
 import { below, pick, type Random, seeded } from '../../protocol/testing/random.ts'
-import { type AccessRule, PatternType, Permission, WILDCARD } from '../acl-binding.ts'
-import { AccessRules } from '../acl-index.ts'
+import { type AclBinding, PatternType, Permission, WILDCARD } from '../acl-binding.ts'
+import { AclIndex } from '../acl-index.ts'
 import { ANONYMOUS } from '../principal.ts'
 import { AclOperation, AclResource } from '../rights.ts'
-import { RuleAuthorizer } from '../acl-authorizer.ts'
+import { AclAuthorizer } from '../acl-authorizer.ts'
 
 export const SCENARIOS = 200
 const QUESTIONS = 500
@@ -23,7 +23,7 @@ export interface Question {
 export interface Scenario {
   readonly superusers: readonly string[]
   readonly allowsUnruled: boolean
-  readonly rules: readonly AccessRule[]
+  readonly rules: readonly AclBinding[]
   readonly questions: readonly Question[]
 }
 
@@ -45,7 +45,7 @@ function name(random: Random): string {
   return text.replace(/^\*+(?=.)/u, 'a')
 }
 
-function rule(random: Random): AccessRule {
+function rule(random: Random): AclBinding {
   const isForAll = random() < 0.1
   return {
     resourceType: pick(random, RESOURCES),
@@ -84,8 +84,8 @@ export function scenario(seed: number): Scenario {
 
 /** Ours, one digit for each question: 1 is allowed. */
 export function decisions({ superusers, allowsUnruled, rules, questions }: Scenario): string {
-  const known = rules.reduce((all, one) => all.with(one), AccessRules.EMPTY)
-  const authorizer = new RuleAuthorizer({
+  const known = rules.reduce((all, one) => all.with(one), AclIndex.EMPTY)
+  const authorizer = new AclAuthorizer({
     rules: () => known,
     superusers: new Set(superusers),
     allowsUnruled,
@@ -94,10 +94,10 @@ export function decisions({ superusers, allowsUnruled, rules, questions }: Scena
   const decide = ({ principal, host, operation, resourceType, name: asked }: Question): boolean => {
     const colon = principal.indexOf(':')
     const who = { type: principal.slice(0, colon), name: principal.slice(colon + 1) }
-    const asker = { ...ASKER, principal: who, clientHost: host === LOOPBACK ? '::1' : host }
+    const requester = { ...ASKER, principal: who, clientHost: host === LOOPBACK ? '::1' : host }
     return asked === null
-      ? authorizer.allowsAny(asker, operation, resourceType)
-      : authorizer.allows(asker, operation, resourceType, asked)
+      ? authorizer.allowsAny(requester, operation, resourceType)
+      : authorizer.allows(requester, operation, resourceType, asked)
   }
   return questions.map((question) => (decide(question) ? '1' : '0')).join('')
 }

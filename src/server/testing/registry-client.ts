@@ -1,7 +1,7 @@
 // Test support: the schema registry's REST API of a simulated cluster, without HTTP.
 
 import assert from 'node:assert/strict'
-import type { Asker } from '../../security/authorizer.ts'
+import type { Requester } from '../../security/authorizer.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 export interface RegistryAnswer {
@@ -12,20 +12,20 @@ export interface RegistryAnswer {
 export class RegistryClient {
   readonly #cluster: SimCluster
   readonly #nodeId: number
-  readonly #asker: Asker
+  readonly #requester: Requester
 
   constructor(cluster: SimCluster, nodeId = 1, user = 'ANONYMOUS') {
     this.#cluster = cluster
     this.#nodeId = nodeId
     const principal = { type: 'User', name: user } as const
-    this.#asker = { principal, clientHost: '127.0.0.1', listener: 'HTTP', via: 'http' }
+    this.#requester = { principal, clientHost: '127.0.0.1', listener: 'HTTP', via: 'http' }
   }
 
   /** `line` is a method and a path with its query. The caller lets the time pass. */
   async begin(line: string, body?: unknown): Promise<RegistryAnswer> {
     const [method = '', path = '', query = ''] = line.split(/[ ?]/)
     const request = { method, path, query, body: body === undefined ? '' : JSON.stringify(body) }
-    const response = await this.#cluster.node(this.#nodeId).registry.answer(request, this.#asker)
+    const response = await this.#cluster.node(this.#nodeId).registry.answer(request, this.#requester)
     let text = ''
     if (typeof response.body === 'string') text = response.body
     else for await (const piece of response.body as AsyncIterable<string>) text += piece

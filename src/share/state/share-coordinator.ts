@@ -13,24 +13,24 @@ import {
   type StateCommand,
   type StateCommandResult,
 } from './state-commands.ts'
-import { ShareStateShard, type ShareStateShardOptions } from './state-partition.ts'
+import { ShareStatePartition, type ShareStatePartitionOptions } from './state-partition.ts'
 import type { StoredShareState } from './state-table.ts'
 
 /** An RPC response is closed once it has this many states and state batches. A message may have a million array elements. */
 const RESPONSE_WEIGHT_MAX = 100_000
 
 export class ShareCoordinator {
-  readonly #env: ShareStateShardOptions['env']
+  readonly #env: ShareStatePartitionOptions['env']
   readonly #cluster: ShareCluster
-  readonly #onDeadLettersOwed: ShareStateShardOptions['onDeadLettersOwed']
+  readonly #onDeadLettersOwed: ShareStatePartitionOptions['onDeadLettersOwed']
   readonly #bounds: BoundLog
-  readonly #shards = new Map<number, ShareStateShard>()
+  readonly #shards = new Map<number, ShareStatePartition>()
   #closed = false
 
   constructor(
-    env: ShareStateShardOptions['env'],
+    env: ShareStatePartitionOptions['env'],
     cluster: ShareCluster,
-    onDeadLettersOwed: ShareStateShardOptions['onDeadLettersOwed'],
+    onDeadLettersOwed: ShareStatePartitionOptions['onDeadLettersOwed'],
   ) {
     this.#env = env
     this.#cluster = cluster
@@ -47,7 +47,7 @@ export class ShareCoordinator {
     const hasRoom = (): boolean => this.#hasRoom()
     this.#shards.set(
       index,
-      new ShareStateShard({
+      new ShareStatePartition({
         env: this.#env,
         cluster: this.#cluster,
         log,

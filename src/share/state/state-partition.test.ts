@@ -7,7 +7,7 @@ import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import type { ShareTopic } from '../ports.ts'
 import { newStateCommand, type StateCommand, StateCommandKind } from './state-commands.ts'
-import { ShareStateShard } from './state-partition.ts'
+import { ShareStatePartition } from './state-partition.ts'
 
 const { INITIALIZE, READ, WRITE, DELETE, SUMMARIZE } = StateCommandKind
 const PRUNE_MS = 300_000
@@ -20,7 +20,7 @@ async function shardRig(log = new ReplicatedLogDouble()) {
   const configs = resolveBrokerConfigs({
     staticBroker: new Map([['share.coordinator.snapshot.update.records.per.snapshot', '3']]),
   })
-  const shard = new ShareStateShard({
+  const shard = new ShareStatePartition({
     env: { clock: time.clock, timers: time.timers, host: time.host, log: logger },
     log,
     hasRoom: () => metadata.hasRoom,

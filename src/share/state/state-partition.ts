@@ -5,7 +5,7 @@ import { assert } from '../../base/assert.ts'
 import { asOffset } from '../../base/brand.ts'
 import type { Env } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { CoordinatorShard } from '../../replicated-log/coordinator-partition.ts'
+import { CoordinatorPartition } from '../../replicated-log/coordinator-partition.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { type ShareCluster, type SharePartitionId, sharePartitionKey } from '../ports.ts'
 import { decideStateCommand, nextSnapshot, type StateDecision } from './decide-state.ts'
@@ -14,7 +14,7 @@ import { bareStateResult, type StateCommand, type StateCommandResult } from './s
 import { decodeShareStateRecord, encodeShareStateRecord, type ShareStateRecord } from './state-records.ts'
 import { afterStateRecord, ShareStateTable, type StoredShareState } from './state-table.ts'
 
-export interface ShareStateShardOptions {
+export interface ShareStatePartitionOptions {
   readonly env: Pick<Env, 'clock' | 'timers' | 'host' | 'log'>
   readonly log: ReplicatedLog
   readonly cluster: Pick<ShareCluster, 'brokerConfigs' | 'topicById' | 'catchUp'>
@@ -27,9 +27,9 @@ export interface ShareStateShardOptions {
 const BATCH_WEIGHT_MAX = 10_000
 const REMINDER_INTERVAL_MS = 10_000
 
-export class ShareStateShard {
-  readonly #options: ShareStateShardOptions
-  readonly #shard: CoordinatorShard<ShareStateRecord>
+export class ShareStatePartition {
+  readonly #options: ShareStatePartitionOptions
+  readonly #shard: CoordinatorPartition<ShareStateRecord>
   #committed = new ShareStateTable()
   /** The offset after the last record in `#committed`. */
   #appliedTo = 0
@@ -39,9 +39,9 @@ export class ShareStateShard {
   readonly #owing = new Map<string, SharePartitionId>()
   #isReminderSet = false
 
-  constructor(options: ShareStateShardOptions) {
+  constructor(options: ShareStatePartitionOptions) {
     this.#options = options
-    this.#shard = new CoordinatorShard<ShareStateRecord>({
+    this.#shard = new CoordinatorPartition<ShareStateRecord>({
       env: options.env,
       log: options.log,
       commitTimeoutMs: () => options.cluster.brokerConfigs()['share.coordinator.write.timeout.ms'],

@@ -9,7 +9,7 @@ import type { TierState } from '../../base/tier-state.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { batchesIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
-import type { AbortedRange, OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { AbortedRange, RemoteLog } from '../../replicated-log/remote-log.ts'
 import { scanBatches } from '../../storage/segments/batch-scan.ts'
 import { readBatches } from '../../storage/segments/read-batches.ts'
 import type { MemoryPool } from '../../storage/cache/memory-pool.ts'
@@ -61,7 +61,7 @@ const START: ScanStart = { position: 0 }
 /** Every log ends below. */
 const END_MAX = asOffset(Infinity)
 
-export class TierReader implements OlderRecords {
+export class TierReader implements RemoteLog {
   readonly #shared: TierReaders
   readonly #log: TieredLog
   readonly #places: ReadPlaces

@@ -5,7 +5,7 @@ import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
-import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import { MemoryPool } from '../../storage/cache/memory-pool.ts'
 import { CacheFiles } from './cache-files.ts'
 import { ObjectCache } from './object-cache.ts'
@@ -69,7 +69,7 @@ export class TierReading {
     }
   }
 
-  recordsOf(log: TieredLog): OlderRecords {
+  recordsOf(log: TieredLog): RemoteLog {
     return new TierReader(this.#shared, log)
   }
 

@@ -5,7 +5,7 @@ import { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import type { SimHost } from '../../env/sim/sim-host.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
-import type { OlderRecords } from '../../replicated-log/remote-log.ts'
+import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import { TierLists } from '../tier-list.ts'
 import { TierReading, type TierReadingOptions } from '../read/tier-reading.ts'
@@ -31,7 +31,7 @@ export class ReadingWorld {
   readonly log = new TieredLogDouble(this.objects)
   readonly metrics = new Metrics()
   readonly reading: TierReading
-  readonly older: OlderRecords
+  readonly older: RemoteLog
   isFenced = false
 
   constructor(
@@ -53,7 +53,7 @@ export class ReadingWorld {
     this.older = this.recordsOf(this.log)
   }
 
-  recordsOf(log: TieredLogDouble): OlderRecords {
+  recordsOf(log: TieredLogDouble): RemoteLog {
     return this.reading.recordsOf({ id: log.id, topic: () => 't', state: () => log.state, epochs: () => log.epochs })
   }
 

@@ -77,7 +77,7 @@ const inquiryItem = struct([
   field('abort', bool),
   field('transactions', array(openTransaction)),
 ])
-/** Without an error, `verdicts` has a code for each transaction, as `TransactionShard.inquire` gives it. */
+/** Without an error, `verdicts` has a code for each transaction, as `TransactionPartition.inquire` gives it. */
 const inquiryResult = struct([field('errorCode', int16), field('verdicts', array(int16))])
 
 export type TransactionInquiry = Out<typeof inquiryItem>

@@ -5,13 +5,13 @@ import { test } from 'node:test'
 import { listBases } from '../../../src/backup/bases.ts'
 import type { BackupRun } from '../../../src/backup/backup-run.ts'
 import { verifyBackup } from '../../../src/backup/verify.ts'
-import { addAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls } from '../../../src/client/admin/acls.ts'
 import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
 import { placeKey } from '../../../src/client/consumer/fetch-session.ts'
 import { encodeMetadataSnapshot } from '../../../src/controller/metadata/metadata-snapshot.ts'
 import { applyRecord, EMPTY_METADATA } from '../../../src/controller/metadata/metadata-state.ts'
-import { type AccessRule, PatternType, Permission, WILDCARD } from '../../../src/security/acl-binding.ts'
+import { type AclBinding, PatternType, Permission, WILDCARD } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
 import { Sealer } from '../../../src/security/sealed.ts'
 import { BackedUp, metadataSourceOf, valuesIn } from '../../../src/server/testing/backed-up.ts'
@@ -146,7 +146,7 @@ test('a topic that it may not read fails a single run, after the other topics we
   const world = await BackedUp.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
   const { describe, read } = AclOperation
-  const ruleOf = (operation: number, permission: number): AccessRule => ({
+  const ruleOf = (operation: number, permission: number): AclBinding => ({
     principal: 'User:ANONYMOUS',
     host: WILDCARD,
     permission,
@@ -158,7 +158,7 @@ test('a topic that it may not read fails a single run, after the other topics we
   // It sees the topic, and then not even that.
   for (const rule of [ruleOf(describe, Permission.allow), ruleOf(describe, Permission.deny)]) {
     const rules = [rule, ruleOf(read, Permission.deny)]
-    await cluster.settle(addAccessRules(world.client(), rules))
+    await cluster.settle(addAcls(world.client(), rules))
     const wanted = world.acknowledged.length + 2
     await cluster.settle(world.produce('orders', 1, () => world.acknowledged.length >= wanted))
     const refused = world.backup().once().then(String, String)
@@ -184,7 +184,7 @@ test('so does a cluster that may not show it all groups', async () => {
   await cluster.create('orders')
   const world = await BackedUp.of(cluster)
   await cluster.settle(world.backup().once(), 60_000)
-  const hidden: AccessRule = {
+  const hidden: AclBinding = {
     principal: 'User:ANONYMOUS',
     host: WILDCARD,
     permission: Permission.deny,
@@ -193,7 +193,7 @@ test('so does a cluster that may not show it all groups', async () => {
     resourceType: AclResource.cluster,
     resourceName: CLUSTER_NAME,
   }
-  await cluster.settle(addAccessRules(world.client(), [hidden]))
+  await cluster.settle(addAcls(world.client(), [hidden]))
   const refused = world.backup().once().then(String, String)
   assert.match(await cluster.settle(refused, 60_000), /some groups may be hidden/)
 })

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpenBackup } from '../../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
-import { addAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls } from '../../../src/client/admin/acls.ts'
 import { allCommitted } from '../../../src/client/admin/all-offsets.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
@@ -114,7 +114,7 @@ test('the plan foresees missing records, the limits of the cluster and a missing
     resourceType: AclResource.cluster,
     resourceName: CLUSTER_NAME,
   }
-  await cluster.settle(addAccessRules(cluster.client(), [rule]))
+  await cluster.settle(addAcls(cluster.client(), [rule]))
   await assert.rejects(planOfAll(), /needs the Alter ACL on the cluster/)
 })
 

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { metadataFrom } from '../../../src/backup/cluster-state.ts'
 import { MemoryStore } from '../../../src/backup/testing/memory-store.ts'
 import { defaultsFrom } from '../../../src/backup/topic-defaults.ts'
-import { addAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
 import { deleteRecordsBefore } from '../../../src/client/admin/topics.ts'
@@ -288,7 +288,7 @@ test('one topic comes back as it was at a time, and the rest of the cluster with
   const world = await BackedUp.of(old)
   const client = world.client()
   await old.settle(setPassword(client, 'alice', 'a password'))
-  await old.settle(addAccessRules(client, [RULE]))
+  await old.settle(addAcls(client, [RULE]))
   await old.settle(alterQuotas(client, { user: 'alice' }, { producer_byte_rate: 1e6 }))
   const everyNode = { type: 'broker', name: '' } as const
   await old.settle(alterConfig(client, everyNode, { 'log.retention.ms': '1234567' }))

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
-import type { Asker, Authorizer } from '../../../src/security/authorizer.ts'
+import type { Requester, Authorizer } from '../../../src/security/authorizer.ts'
 import { principalText } from '../../../src/security/principal.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
@@ -12,9 +12,9 @@ const IDS = [1, 2, 3]
 const nodes = new Map<number, Chronik>()
 
 /** Who asked the brokers for anything. */
-const askers = new Set<string>()
-const note = ({ principal, listener }: Asker): boolean => {
-  if (listener !== 'HTTP') askers.add(principalText(principal))
+const requesters = new Set<string>()
+const note = ({ principal, listener }: Requester): boolean => {
+  if (listener !== 'HTTP') requesters.add(principalText(principal))
   return true
 }
 const authorizer: Authorizer = { allows: note, allowsAny: note }
@@ -136,5 +136,5 @@ async function readStream(id: number): Promise<{ text: () => string; close: () =
 }
 
 test('what the API asks of any node, it asks as a node: listeners may demand logins', () => {
-  assert.deepEqual([...askers].toSorted(), ['Node:1', 'Node:2', 'Node:3'])
+  assert.deepEqual([...requesters].toSorted(), ['Node:1', 'Node:2', 'Node:3'])
 })

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { parseAddresses } from '../../../src/base/given-values.ts'
 import { LINK_LEDGER_TOPIC } from '../../../src/base/link-status.ts'
-import { addAccessRules, removeAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls, removeAcls } from '../../../src/client/admin/acls.ts'
 import { alterQuotas, listQuotas } from '../../../src/client/admin/quotas.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
-import { type AccessRule, ALL_OPERATIONS, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { type AclBinding, ALL_OPERATIONS, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { readAcls, syncAcls } from '../../../src/link/metadata/acls.ts'
@@ -49,7 +49,7 @@ after(async () => {
 })
 
 const ROUND = { promoted: [], dryRun: false }
-const acl = (resourceName: string, other: Partial<AccessRule> = {}): AccessRule => ({
+const acl = (resourceName: string, other: Partial<AclBinding> = {}): AclBinding => ({
   resourceType: AclResource.topic,
   resourceName,
   patternType: PatternType.literal,
@@ -87,30 +87,30 @@ test('the link removes only its own ACLs, and none that promoted topics may need
     ...[acl('denied', deny), acl('fence', { ...deny, principal: 'User:*' })],
     acl('group', { resourceType: AclResource.group }),
   ]
-  await addAccessRules(scope.destination, [acl('both'), acl('local')])
-  await addAccessRules(scope.source, acls)
+  await addAcls(scope.destination, [acl('both'), acl('local')])
+  await addAcls(scope.source, acls)
   assert.equal((await syncAcls(scope, { ...ROUND, dryRun: true })).count, 5)
   assert.equal(await aclsHere(), 'both local')
   const first = textOf(await syncAcls(scope, ROUND))
   assert.match(first, /fence: not copied/)
   assert.match(first, /local: it is only in this cluster/)
-  await removeAccessRules(scope.source, acls)
+  await removeAcls(scope.source, acls)
   await syncAcls({ ...scope, sourceClusterId: 'another' }, ROUND)
   assert.equal(await aclsHere(), 'both denied group local moved plain')
   assert.equal(textOf(await syncAcls(scope, { ...ROUND, promoted: ['moved'] })).match(/leaves that to you/g)?.length, 2)
   assert.equal(await aclsHere(), 'both group local moved')
-  await addAccessRules(scope.destination, [acl('plain')])
+  await addAcls(scope.destination, [acl('plain')])
   await syncAcls(scope, ROUND)
   assert.equal(await aclsHere(), 'both local plain')
   const foreign = [acl('plain', { ...deny, principal: 'Group:guests' })]
-  await addAccessRules(scope.source, foreign)
+  await addAcls(scope.source, foreign)
   const others = [acl('other'), acl('plain', { principal: 'User:bob' })]
-  await addAccessRules(scope.source, others)
+  await addAcls(scope.source, others)
   const refused = await syncAcls(scope, ROUND)
   assert.match(refused.refusal!, /can't be enforced here/)
   assert.match(textOf(refused), /error .*bob.*plain: not followed/)
   assert.equal(await aclsHere(), 'both local other plain')
-  await removeAccessRules(scope.source, [...foreign, ...others])
+  await removeAcls(scope.source, [...foreign, ...others])
   const overtaken = { ...ROUND, beforeChange: () => Promise.reject(new Error('promoted')) }
   await assert.rejects(syncAcls(scope, overtaken), /promoted/)
   assert.match(await aclsHere(), /other/)
@@ -122,11 +122,11 @@ test('ACLs that are left out never give more access than the source gives', asyn
     ...[acl('closed', { principal: 'Group:finance' }), acl('closed', { host: 'fd00::/8' })],
     ...[acl('ex', prefix), acl('excluded', deny)],
   ]
-  await addAccessRules(scope.source, first)
+  await addAcls(scope.source, first)
   assert.match(textOf(await syncAcls(scope, ROUND)), /closed: it allows nobody/)
   assert.match(await aclsHere(), /closed closed ex excluded/)
-  await addAccessRules(scope.source, [acl('pay-', { ...deny, ...prefix }), acl('pay-b'), acl('free')])
-  await removeAccessRules(scope.source, first)
+  await addAcls(scope.source, [acl('pay-', { ...deny, ...prefix }), acl('pay-b'), acl('free')])
+  await removeAcls(scope.source, first)
   await syncAcls(scope, { ...ROUND, promoted: ['pay-a', 'exit'] })
   assert.match(await aclsHere(), /ex excluded free/)
   assert.doesNotMatch(await aclsHere(), /pay|closed/)
@@ -157,14 +157,14 @@ test('quotas follow the source until an operator changes them, or a topic is pro
 })
 
 test('ledger records of version 1 keep their meaning, and writing them needs Alter on the cluster', async () => {
-  await addAccessRules(scope.destination, [acl('stored')])
+  await addAcls(scope.destination, [acl('stored')])
   await setQuota(scope.destination, 'stored', 5)
   await writeLedger('1 acl source b_AS5Elv6LC3shB3e8toYTYayX_gONh-dZEu_IMRV5A')
   await writeLedger('1 quota source yyOfNDItFm3qPnyb4vGnN-fIXvShT4EJogLddv6RDqk')
   await syncAcls(scope, ROUND)
   await syncQuotas(scope, ROUND)
   assert.doesNotMatch(JSON.stringify([await aclsHere(), await quotasHere()]), /stored/)
-  await addAccessRules(scope.destination, [
+  await addAcls(scope.destination, [
     acl(CLUSTER_NAME, { resourceType: AclResource.cluster, operation: ALL_OPERATIONS }),
   ])
   await assert.rejects(writeLedger('1 acl source any'), /TOPIC_AUTHORIZATION_FAILED/)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { produceRequest } from '../../../src/broker/testing/requests.ts'
-import { addAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { SCHEMAS_TOPIC } from '../../../src/controller/internal-topics.ts'
 import { errorName } from '../../../src/protocol/error-codes.ts'
@@ -111,8 +111,8 @@ test('references, contexts, aliases, metadata and modes', async () => {
   assert.deepEqual(await api.ok('GET /subjects'), [':.eu:inner', ':.eu:outer', 'inner'])
   assert.deepEqual(await api.ok('GET /subjects?subjectPrefix='), ['inner'])
   assert.equal(await api.error('GET /schemas/ids/2'), 40403)
-  const asker = { principal: ANONYMOUS, clientHost: '', listener: '' }
-  const source = await cluster.settle(cluster.node(1).registry.resolve({ id: 2, subject: 'outer' }, asker))
+  const requester = { principal: ANONYMOUS, clientHost: '', listener: '' }
+  const source = await cluster.settle(cluster.node(1).registry.resolve({ id: 2, subject: 'outer' }, requester))
   assert.deepEqual(source?.references, [{ name: 'Inner', text: avroRecord('Inner', 'eu').schema }])
   assert.deepEqual(await api.ok('GET /subjects/:.eu:inner/versions/1/referencedby'), [2])
   assert.equal(await api.error('DELETE /subjects/:.eu:inner'), 42206)
@@ -250,7 +250,7 @@ test('ACLs apply per subject, changes are audited, and limits name their config'
     principal: 'User:alice',
     host: '*',
   }))
-  await cluster.settle(addAccessRules(cluster.client(), rules))
+  await cluster.settle(addAcls(cluster.client(), rules))
   const alice = new RegistryClient(cluster, 1, 'alice')
   const secret = await api.register('secret', avroRecord('Secret'))
   await alice.register('orders-value', avroRecord('Order'))

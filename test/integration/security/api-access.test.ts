@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test'
 import type { Operation } from '../../../src/admin/api/operation.ts'
 import { type OperationName, operations } from '../../../src/admin/api/operations.ts'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
-import type { Asker, Authorizer } from '../../../src/security/authorizer.ts'
+import type { Requester, Authorizer } from '../../../src/security/authorizer.ts'
 import { type AclOperation, AclResource, type NeedsOfEach } from '../../../src/security/rights.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
@@ -16,15 +16,15 @@ class Guard implements Authorizer {
   readonly principals = new Set<string>()
   may: (resource: AclResource, name: string) => boolean = () => true
 
-  allows(asker: Asker, operation: AclOperation, resource: AclResource, name: string): boolean {
-    this.principals.add(`${asker.principal.type} at ${asker.listener}`)
-    if (asker.principal.type === 'Node') return true
+  allows(requester: Requester, operation: AclOperation, resource: AclResource, name: string): boolean {
+    this.principals.add(`${requester.principal.type} at ${requester.listener}`)
+    if (requester.principal.type === 'Node') return true
     this.asked.add(`${resource}:${operation}`)
     return this.may(resource, name)
   }
 
-  allowsAny(asker: Asker, operation: AclOperation, resource: AclResource): boolean {
-    return this.allows(asker, operation, resource, '')
+  allowsAny(requester: Requester, operation: AclOperation, resource: AclResource): boolean {
+    return this.allows(requester, operation, resource, '')
   }
 }
 

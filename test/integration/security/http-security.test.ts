@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, before, test } from 'node:test'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
-import { addAccessRules, removeAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls, removeAcls } from '../../../src/client/admin/acls.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { NodeClock, NodeRandom, NodeTimers } from '../../../src/env/node/node-clock.ts'
@@ -19,7 +19,7 @@ import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { NodeNetwork } from '../../../src/env/node/node-network.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../src/security/rights.ts'
-import { type AccessRule, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
 const authority = new TestAuthority('authority')
@@ -30,13 +30,13 @@ const basic = (user: string, password: string) => ({
 const admin = basic('admin', 'first')
 const alice = basic('alice', 'a')
 const rule = { principal: 'User:alice', host: '*', permission: Permission.allow, patternType: PatternType.literal }
-const READS_MINE: AccessRule = {
+const READS_MINE: AclBinding = {
   ...rule,
   resourceType: AclResource.topic,
   resourceName: 'mine',
   operation: AclOperation.read,
 }
-const SEES_CLUSTER: AccessRule = {
+const SEES_CLUSTER: AclBinding = {
   ...rule,
   resourceType: AclResource.cluster,
   resourceName: CLUSTER_NAME,
@@ -70,7 +70,7 @@ before(async () => {
   })
   await asAdmin(async (cluster) => {
     await setPassword(cluster, 'alice', 'a')
-    await addAccessRules(cluster, [READS_MINE, SEES_CLUSTER])
+    await addAcls(cluster, [READS_MINE, SEES_CLUSTER])
   })
 })
 after(async () => {
@@ -152,8 +152,8 @@ test('what is answered for long ends when its reader loses the right, or gets an
     })
     await once(answer, 'end')
   }
-  await ends((cluster) => removeAccessRules(cluster, [SEES_CLUSTER]))
-  await asAdmin((cluster) => addAccessRules(cluster, [SEES_CLUSTER]))
+  await ends((cluster) => removeAcls(cluster, [SEES_CLUSTER]))
+  await asAdmin((cluster) => addAcls(cluster, [SEES_CLUSTER]))
   await ends((cluster) => setPassword(cluster, 'alice', 'another'))
   assert.equal((await as(alice).refused('topics')).status, 401)
 })

@@ -2,7 +2,7 @@
 // package, and no switch there leads here.
 
 import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
-import { SequenceJudge } from '../../../src/partition/producers/sequence-validator.ts'
+import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
 import { BUGS } from '../../sim/bugs.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { replace, replaceGetter } from '../../sim/replace.ts'
@@ -67,8 +67,8 @@ function asInSimulator(name: string): void {
 /** One batch in four comes "too early", and whatever its sequence is, the next one is welcome. */
 function takeInAnyOrder(): void {
   const chance = new Prng('order')
-  replaceGetter(ProducerTracker.prototype, 'inStep', (_self, original) => {
+  replaceGetter(ProducerTracker.prototype, 'isLoaded', (_self, original) => {
     return original() && chance.below(4) > 0
   })
-  replace(SequenceJudge.prototype, 'check', () => ({ kind: 'next' as const }))
+  replace(SequenceValidator.prototype, 'check', () => ({ kind: 'next' as const }))
 }

@@ -48,7 +48,7 @@ function hurried(): Timers {
 }
 
 /** Leads nothing; node 3 does. */
-const follower = (): Omit<TransferNode, 'calls'> => ({
+const follower = (): Omit<TransferNode, 'calls'> & { isFit: TransferNode['isLeaderEligible'] } => ({
   nodeId: one,
   clock: new ManualTimers(),
   timers: hurried(),
@@ -56,6 +56,8 @@ const follower = (): Omit<TransferNode, 'calls'> => ({
   leaderOf: () => ({ nodeId: three, epoch: term }),
   get: () => undefined,
   groups: () => [],
+  isLeaderEligible: (node) => node === four,
+  // Its name in the released builds.
   isFit: (node) => node === four,
 })
 

@@ -79,7 +79,7 @@ const diskUsage: Sample = async () => {
     host: {
       nodeId: one,
       isUp: () => true,
-      isFit: () => true,
+      isLeaderEligible: () => true,
       get: (id) => (id === logId ? ({ bytes: 7 } as ReplicatedLog) : undefined),
       leaderOf: () => leader,
     },

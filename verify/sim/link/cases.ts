@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../../../src/base/format-level.ts'
 import { LinkPhase } from '../../../src/base/topic-link.ts'
-import { addAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls } from '../../../src/client/admin/acls.ts'
 import { alterConfig, describeConfig } from '../../../src/client/admin/configs.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
@@ -386,7 +386,7 @@ test('a group that the user may not describe is reported, and holds back only th
     operation: AclOperation.describe,
     permission: Permission.deny,
   }
-  await settle(addAccessRules(from, [deny]))
+  await settle(addAcls(from, [deny]))
   const { log } = pair.process()
   const warn = t.mock.method(log, 'warn')
   const { run } = pair.link({ log })

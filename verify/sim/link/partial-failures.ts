@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Level } from '../../../src/base/format-level.ts'
-import { addAccessRules, removeAccessRules } from '../../../src/client/admin/acls.ts'
+import { addAcls, removeAcls } from '../../../src/client/admin/acls.ts'
 import { findOffsets } from '../../../src/client/partition-offsets.ts'
 import { LinkCheck } from '../../../src/link/inspect/check.ts'
 import { mapConcurrently } from '../../../src/link/inspect/batch-reader.ts'
@@ -17,7 +17,7 @@ import { ErrorCode } from '../../../src/protocol/error-codes.ts'
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { commitLinkedOffsets } from '../../../src/protocol/messages/link.ts'
-import { type AccessRule, PatternType, Permission } from '../../../src/security/acl-binding.ts'
+import { type AclBinding, PatternType, Permission } from '../../../src/security/acl-binding.ts'
 import { AclOperation, AclResource } from '../../../src/security/rights.ts'
 import {
   commitAt,
@@ -192,11 +192,11 @@ test('a topic that the user may not write fails the check, and holds back neithe
     principal: 'User:*',
     host: '*',
   }
-  const acls: AccessRule[] = [
+  const acls: AclBinding[] = [
     { ...anyone, operation: AclOperation.describe, permission: Permission.allow },
     { ...anyone, operation: AclOperation.write, permission: Permission.deny },
   ]
-  await settle(addAccessRules(to, acls))
+  await settle(addAcls(to, acls))
   await pass(20_000)
   await settle(writeBatch(from, B, ['second']))
   await pass(2_000)
@@ -208,7 +208,7 @@ test('a topic that the user may not write fails the check, and holds back neithe
   const error = await settle(failover(pair.process()).catch((thrown: unknown) => thrown))
   assert.ok(error instanceof PromotionUnfinished)
   assert.deepEqual([error.result.promoted.map(({ name }) => name), [...error.result.unfinished.keys()]], [['b'], ['a']])
-  await settle(removeAccessRules(to, acls))
+  await settle(removeAcls(to, acls))
   assert.equal((await settle(failover(pair.process()))).promoted.length, 1)
 })
 

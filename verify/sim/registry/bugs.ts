@@ -2,10 +2,10 @@
 
 import { SchemaIdChecks } from '../../../src/broker/produce/schema-ids.ts'
 import { ErrorCode } from '../../../src/protocol/error-codes.ts'
-import { RegistryShard } from '../../../src/schema-registry/registry-partition.ts'
+import { RegistryPartition } from '../../../src/schema-registry/registry-partition.ts'
 import { currentIdFloors } from '../../../src/schema-registry/state/ids.ts'
 import { RegistryTable } from '../../../src/schema-registry/state/table.ts'
-import { CoordinatorShard } from '../../../src/replicated-log/coordinator-partition.ts'
+import { CoordinatorPartition } from '../../../src/replicated-log/coordinator-partition.ts'
 import type { Bug } from '../bugs.ts'
 import { replace } from '../replace.ts'
 
@@ -26,7 +26,7 @@ const OF_THE_REGISTRY: readonly Bug[] = [
     what: 'a change of the registry is decided before the earlier ones are applied',
     nodes: 3,
     plant: () =>
-      replace(RegistryShard.prototype, 'change', async (self, original, [change]) => {
+      replace(RegistryPartition.prototype, 'change', async (self, original, [change]) => {
         const decided = change.decide(self.table, currentIdFloors(self.table, change.topicId, 0))
         await Promise.allSettled([decided])
         return original({ ...change, decide: () => decided })
@@ -38,7 +38,7 @@ const OF_THE_REGISTRY: readonly Bug[] = [
     nodes: 3,
     needs: FAILOVERS,
     plant: () =>
-      replace(CoordinatorShard.prototype, 'append', (_self, original, args) => {
+      replace(CoordinatorPartition.prototype, 'append', (_self, original, args) => {
         const write = original(...args)
         return write.accepted ? { ...write, settled: Promise.resolve(ErrorCode.NONE) } : write
       }),
@@ -48,7 +48,7 @@ const OF_THE_REGISTRY: readonly Bug[] = [
     what: 'a node answers for the registry without confirming that it leads',
     nodes: 3,
     needs: FAILOVERS,
-    plant: () => replace(RegistryShard.prototype, 'confirm', () => Promise.resolve(true)),
+    plant: () => replace(RegistryPartition.prototype, 'confirm', () => Promise.resolve(true)),
   },
   {
     name: 'deleted-config-applies',

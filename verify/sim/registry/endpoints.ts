@@ -5,7 +5,7 @@ import type { Env } from '../../../src/env/env.ts'
 import type { Workers } from '../../../src/env/workers.ts'
 import { RegistryErrorCode } from '../../../src/schema-registry/errors.ts'
 import type { RegistryHttpRequest } from '../../../src/schema-registry/rest/api.ts'
-import type { Asker } from '../../../src/security/authorizer.ts'
+import type { Requester } from '../../../src/security/authorizer.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 import { replace } from '../replace.ts'
 import type { Client } from '../workload/client.ts'
@@ -27,7 +27,7 @@ export interface RestCall {
 
 const TIMEOUT_MS = 1_200
 const UNKNOWN = { kind: 'unknown' } as const
-const ASKER: Asker = {
+const ASKER: Requester = {
   principal: { type: 'User', name: 'ANONYMOUS' },
   clientHost: '127.0.0.1',
   listener: 'HTTP',

@@ -25,10 +25,10 @@ const UNASSIGNED_ID = 1_000_000
 /** A batch waits for the registry for longer than a seed's faults last, so some checks are made to fail. Returns what undoes this. */
 export function failSomeIdChecks(world: WorkloadWorld): () => void {
   const chance = world.simulation.chance.split('id checks')
-  return replace(SchemaRegistry.prototype, 'run', (_self, original, [command, asker]) =>
+  return replace(SchemaRegistry.prototype, 'run', (_self, original, [command, requester]) =>
     command.kind === 'validateId' && world.isFaulty && chance.chance(0.1)
       ? Promise.reject(new RegistryError('noLeader', 'a simulated outage'))
-      : original(command, asker),
+      : original(command, requester),
   )
 }
 

@@ -1,10 +1,10 @@
 // Planted bugs of transactions: one for each anomaly that the checker reports, and those that Jepsen found in other brokers.
 
 import { asOffset, type Offset } from '../../../src/base/brand.ts'
-import { ShardOffsets } from '../../../src/groups/offset-operations.ts'
+import { OffsetOperations } from '../../../src/groups/offset-operations.ts'
 import { Partition } from '../../../src/partition/partition.ts'
 import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
-import { SequenceJudge } from '../../../src/partition/producers/sequence-validator.ts'
+import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
 import { TransactionCleaner } from '../../../src/partition/transactions/cleaner.ts'
 import { TransactionLedger } from '../../../src/partition/transactions/ledger.ts'
 import { PartitionTransactions } from '../../../src/partition/transactions/participant.ts'
@@ -14,7 +14,7 @@ import { NO_PRODUCER_ID } from '../../../src/records/batch-header.ts'
 import type { AbortedRange } from '../../../src/replicated-log/remote-log.ts'
 import { MarkerSender } from '../../../src/transactions/marker-sender.ts'
 import { TransactionJoins } from '../../../src/transactions/transaction-joins.ts'
-import { TransactionShard } from '../../../src/transactions/transaction-partition.ts'
+import { TransactionPartition } from '../../../src/transactions/transaction-partition.ts'
 import type { Bug } from '../bugs.ts'
 import { replace, replaceGetter } from '../replace.ts'
 
@@ -166,7 +166,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'txn-retry-written',
     what: 'a retried transactional batch is appended again',
     plant: () =>
-      replace(SequenceJudge.prototype, 'check', (_self, original, args) => {
+      replace(SequenceValidator.prototype, 'check', (_self, original, args) => {
         const check = original(...args)
         return check.kind === 'duplicate' ? { kind: 'next' as const } : check
       }),
@@ -186,7 +186,7 @@ const OF_WRITES: readonly Bug[] = [
     name: 'fenced-commit-confirmed',
     what: 'EndTxn of a fenced producer is answered as a success',
     plant: () =>
-      replace(TransactionShard.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
+      replace(TransactionPartition.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
         const result = await original(id, request, connectedAtMs)
         const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
         return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
@@ -198,7 +198,7 @@ const OF_WRITES: readonly Bug[] = [
     nodes: 3,
     needs: { faults: ['node-reset', 'depose-leader', 'node-one-way', 'flaky-link'] },
     plant: (chance) =>
-      replace(TransactionShard.prototype, 'end', async (_self, original, args) => {
+      replace(TransactionPartition.prototype, 'end', async (_self, original, args) => {
         const result = await original(...args)
         // As if the write had timed out just before it was committed.
         const isUnknown = result.errorCode === ErrorCode.NOT_COORDINATOR || chance.chance(0.01)
@@ -209,17 +209,17 @@ const OF_WRITES: readonly Bug[] = [
     name: 'pending-offsets-visible',
     what: "a transaction's offsets count before its marker",
     plant: () =>
-      replace(ShardOffsets.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
+      replace(OffsetOperations.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
   },
   {
     name: 'unstable-offset-served',
     what: 'OffsetFetch with require_stable does not wait for a pending offset',
-    plant: () => replace(ShardOffsets.prototype, 'isUnstable', () => false),
+    plant: () => replace(OffsetOperations.prototype, 'isUnstable', () => false),
   },
   {
     name: 'live-transaction-orphaned',
     what: 'the coordinator tells the orphan finder that it does not hold a transaction that it holds',
-    plant: () => replace(TransactionShard.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
+    plant: () => replace(TransactionPartition.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
   },
 ]
 

@@ -28,7 +28,7 @@ import { timeOf } from '../times.ts'
 type Query = OperationInput<(typeof recordOperations)['records']>['query']
 
 export const recordHandlers: Handlers<typeof recordOperations> = {
-  records: async ({ params: { name: topic }, query }, here, _may, _visit, meter, asker) => {
+  records: async ({ params: { name: topic }, query }, here, _may, _visit, meter, requester) => {
     const start = startOf(query)
     const partitions = chosen(here, topic, { query, start })
     const filter = new RecordFilter(query)
@@ -37,8 +37,8 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     const useRegistry = query.decode === 'true'
     const decodes = useRegistry || (formats.key ?? formats.value) !== undefined
     const decoding =
-      decodes && here.registry !== undefined && asker !== undefined
-        ? new BrowserDecoding(here, here.registry, { topic, asker, formats, useRegistry })
+      decodes && here.registry !== undefined && requester !== undefined
+        ? new BrowserDecoding(here, here.registry, { topic, requester, formats, useRegistry })
         : undefined
     const filtersContent = (query.key ?? query.contains ?? query.jsonPath) !== undefined
     const { ranges, result, decoded } = await withScanSlot(here, async () => {
@@ -69,13 +69,13 @@ export const recordHandlers: Handlers<typeof recordOperations> = {
     }
   },
 
-  produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, asker) => {
+  produce: async ({ params: { name: topic }, body }, here, _may, _visit, _meter, requester) => {
     const { partition, base64, headers = [] } = body
     if (topic === LINK_LEDGER_TOPIC) {
       throw new ApiError('BAD_REQUEST', `only a cluster link writes to ${topic}`)
     }
     checkPartitions(here, topic, partition === undefined ? [] : [partition])
-    const { warnings, ...content } = await encodedRecord(here, asker, {
+    const { warnings, ...content } = await encodedRecord(here, requester, {
       topic,
       body,
       headers: headersFrom(headers, base64),

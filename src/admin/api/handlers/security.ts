@@ -1,19 +1,19 @@
 // Users, ACLs and quotas go through the Kafka protocol's own APIs, so that their validation and limits hold here too.
 
 import { assert } from '../../../base/assert.ts'
-import { addAccessRules, findAccessRules, removeAccessRules } from '../../../client/admin/acls.ts'
+import { addAcls, findAcls, removeAcls } from '../../../client/admin/acls.ts'
 import { alterQuotas, listQuotas } from '../../../client/admin/quotas.ts'
 import { listUsers, removeUser, setPassword } from '../../../client/admin/users.ts'
 import {
-  type AccessRule,
+  type AclBinding,
   operationName,
   PatternType,
   Permission,
   resourceName,
-  RULE_OPERATIONS,
+  ACL_OPERATIONS,
   WILDCARD,
 } from '../../../security/acl-binding.ts'
-import { EVERY_RULE } from '../../../security/acl-index.ts'
+import { ANY_ACL } from '../../../security/acl-index.ts'
 import type { QuotaEntity } from '../../../security/client-quota.ts'
 import { AclResource } from '../../../security/rights.ts'
 import { ruleHost } from '../../../security/rule-host.ts'
@@ -53,20 +53,20 @@ export const securityHandlers: Handlers<Operations> = {
     await removeUser(here.kafka.cluster, name)
   },
 
-  acls: async (_input, { kafka }) => ({ acls: (await findAccessRules(kafka.cluster, EVERY_RULE)).map(aclJson) }),
+  acls: async (_input, { kafka }) => ({ acls: (await findAcls(kafka.cluster, ANY_ACL)).map(aclJson) }),
 
   createAcl: async ({ body }, { kafka }) => {
     const binding = bindingOf(body.acl)
     const unmatchable = whyUnmatchable(binding)
     if (unmatchable !== undefined) throw new ApiError('INVALID_REQUEST', unmatchable)
-    await addAccessRules(kafka.cluster, [binding])
+    await addAcls(kafka.cluster, [binding])
     return { acl: aclJson(binding) }
   },
 
   deleteAcl: async ({ body }, { kafka }) => {
-    const found = await findAccessRules(kafka.cluster, bindingOf(body.acl))
+    const found = await findAcls(kafka.cluster, bindingOf(body.acl))
     if (found.length === 0) throw notFound('this ACL')
-    await removeAccessRules(kafka.cluster, found)
+    await removeAcls(kafka.cluster, found)
   },
 
   quotas: async (_input, { kafka }) => ({
@@ -102,7 +102,7 @@ function checkUnicode(fields: Readonly<Record<string, unknown>>): void {
 }
 
 /** The fields are those of `chronik acl list --json`. The controller stores only operations and resource types that have a name. */
-function aclJson(binding: AccessRule): AclJson {
+function aclJson(binding: AclBinding): AclJson {
   return {
     principal: binding.principal,
     host: binding.host,
@@ -114,9 +114,9 @@ function aclJson(binding: AccessRule): AclJson {
   }
 }
 
-function bindingOf(acl: AclJson): AccessRule {
+function bindingOf(acl: AclJson): AclBinding {
   checkUnicode(acl)
-  const operation = RULE_OPERATIONS[acl.operation]
+  const operation = ACL_OPERATIONS[acl.operation]
   assert(operation !== undefined, 'the schema admits only known operations')
   return {
     principal: acl.principal,

@@ -1,11 +1,11 @@
 // What the handlers of transactional producers share: the ACL check, and error codes that older clients do not know.
 
 import { ErrorCode } from '../../../protocol/error-codes.ts'
-import type { Asker, Authorizer } from '../../../security/authorizer.ts'
+import type { Requester, Authorizer } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 
-export function mayUseTransactionalId(authorizer: Authorizer, asker: Asker, id: string): boolean {
-  return authorizer.allows(asker, AclOperation.write, AclResource.transactionalId, id)
+export function mayUseTransactionalId(authorizer: Authorizer, requester: Requester, id: string): boolean {
+  return authorizer.allows(requester, AclOperation.write, AclResource.transactionalId, id)
 }
 
 /** `fencedSince`: the first version of the API that has PRODUCER_FENCED. */
