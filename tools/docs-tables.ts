@@ -8,7 +8,7 @@ import { scenarios } from '../verify/cluster/scenarios.ts'
 import { membershipVariants } from '../verify/model/membership/variants.ts'
 import { variants } from '../verify/model/replication/variants.ts'
 import { transactionVariants } from '../verify/model/transactions/variants.ts'
-import { problemMeanings } from '../verify/sim/problems.ts'
+import { problemMeanings } from '../verify/sim/world/problems.ts'
 import { markdownTable } from './markdown.ts'
 
 const meanings = (of: Readonly<Record<string, string>>): string =>

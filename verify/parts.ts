@@ -26,7 +26,7 @@ const scenarios = (name: string, groups: readonly string[]): Command[] =>
   groups.map((group) => task(name, group.replaceAll(/\S+/g, '--scenario $&')))
 
 const OPEN_FIXTURES: Command = ['node', '--test', 'verify/released/open-fixtures.ts']
-const LINK_CASES: Command = ['node', 'verify/sim/link/cases.ts']
+const LINK_CASES: Command = ['node', 'verify/sim/features/link/cases.ts']
 const GROWING: Command = ['node', '--test', 'verify/members/growing.ts']
 
 export const PARTS: readonly Part[] = [
@@ -86,7 +86,10 @@ export const PARTS: readonly Part[] = [
     name: 'operators',
     what: 'backup, pruning, restore, clones, trims and misbehaving object stores in the simulation',
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
-    sample: [task('sim', '--mode operators --seeds 100 --minutes 0.4'), ['node', 'verify/sim/operators/finds-bugs.ts']],
+    sample: [
+      task('sim', '--mode operators --seeds 100 --minutes 0.4'),
+      ['node', 'verify/sim/features/operators/finds-bugs.ts'],
+    ],
   },
   {
     name: 'transactions',
@@ -114,7 +117,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
-    full: [task('sim', '--mode registry --seeds 1000'), ['node', 'verify/sim/registry/finds-bugs.ts']],
+    full: [task('sim', '--mode registry --seeds 1000'), ['node', 'verify/sim/features/registry/finds-bugs.ts']],
     sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
   },
   {
@@ -122,8 +125,8 @@ export const PARTS: readonly Part[] = [
     what: 'joins, removals, reassignments and the balancer under faults in the simulation; elections among 24 nodes',
     full: [
       task('sim', '--mode membership --seeds 1000'),
-      ['node', 'verify/sim/membership/finds-bugs.ts'],
-      ['node', 'verify/sim/membership/elections.ts'],
+      ['node', 'verify/sim/features/membership/finds-bugs.ts'],
+      ['node', 'verify/sim/features/membership/elections.ts'],
     ],
     sample: [task('sim', '--mode membership --seeds 100 --minutes 0.4')],
   },
@@ -131,10 +134,10 @@ export const PARTS: readonly Part[] = [
     name: 'shards',
     what: 'machines with several shards, in the simulation and as real processes',
     full: [
-      ['node', 'verify/shards/simulated.ts', '--seeds', '100', '--finds-bugs'],
+      ['node', 'verify/sim/features/shards/feature.ts', '--seeds', '100', '--finds-bugs'],
       ['node', '--test', 'verify/shards/processes.ts'],
     ],
-    sample: [['node', 'verify/shards/simulated.ts', '--seeds', '1']],
+    sample: [['node', 'verify/sim/features/shards/feature.ts', '--seeds', '1']],
   },
   {
     name: 'link',

@@ -1,4 +1,4 @@
-// The reports of link processes in the metadata. `verify/sim/link` covers the other link changes.
+// The reports of link processes in the metadata. `verify/sim/features/link` covers the other link changes.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../../src/env/sim/simulation.ts'
-import { loadProducts, type Build, type RunningNode } from '../sim/builds.ts'
+import { loadProducts, type Build, type RunningNode } from '../sim/cluster/builds.ts'
 import { whyMissing } from './checkout.ts'
 import { FIRST_RELEASE } from './releases.ts'
 

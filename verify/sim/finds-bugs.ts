@@ -3,8 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BUGS } from './bugs.ts'
-import { runSeed } from './run.ts'
+import { BUGS } from './world/bug.ts'
+import { runSeed } from './runner/run.ts'
 
 /** What finds it; a few, because each takes seconds. */
 const FOUND: Readonly<Record<string, RegExp>> = {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { whyMissing } from '../released/checkout.ts'
 import { RELEASES } from '../released/releases.ts'
-import { runSeed } from './run.ts'
+import { runSeed } from './runner/run.ts'
 
 const missing = whyMissing()
 const skip = process.env['CI'] !== 'true' && missing

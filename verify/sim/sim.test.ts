@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { BuildCount } from './builds.ts'
-import { CLUSTER_FAULTS, DAMAGE_FAULTS } from './cluster-faults.ts'
-import { FAULTS, makePlan, type Plan } from './plan.ts'
+import type { BuildCount } from './cluster/builds.ts'
+import { CLUSTER_FAULTS, DAMAGE_FAULTS } from './faults/cluster-faults.ts'
+import { FAULTS, makePlan, type Plan } from './cluster/plan.ts'
 import { Prng } from '../../src/env/sim/prng.ts'
-import { runSeed } from './run.ts'
-import { STORE_FAULTS } from './store-faults.ts'
-import { STOP_FAULTS } from './stop-faults.ts'
-import { BUILD_FAULTS } from './upgrades.ts'
+import { runSeed } from './runner/run.ts'
+import { STORE_FAULTS } from './faults/store-faults.ts'
+import { STOP_FAULTS } from './faults/shutdown-faults.ts'
+import { BUILD_FAULTS } from './faults/upgrades.ts'
 
 test('a seed decides everything', async () => {
   const options = { seed: 16, mode: 'short', builds: 'one', nodes: 3 } as const

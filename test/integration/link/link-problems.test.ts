@@ -1,4 +1,5 @@
-// What a link can't copy is named in the destination, and holds back nothing else. `verify/sim/link/partial-failures.ts` has more cases.
+// What a link can't copy is named in the destination, and holds back nothing else.
+// `verify/sim/features/link/partial-failures.ts` has more cases.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -1,4 +1,5 @@
-// A migration through a cluster link, from the first copy to the promotion. `verify/sim/link` has the failures and the rarer cases.
+// A migration through a cluster link, from the first copy to the promotion.
+// `verify/sim/features/link` has the failures and the rarer cases.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

@@ -3,9 +3,9 @@
 
 import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
-import { BUGS } from '../../sim/bugs.ts'
+import { BUGS } from '../../sim/world/bug.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
-import { replace, replaceGetter } from '../../sim/replace.ts'
+import { replace, replaceGetter } from '../../sim/world/replace.ts'
 import { loseTail } from './lost-tail.ts'
 import { abortSomeCommits, listNoAborted } from './transaction-bugs.ts'
 

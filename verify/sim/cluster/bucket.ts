@@ -1,0 +1,62 @@
+// The bucket that the nodes of a seed share, with bounds so small and times so short that everything that happens to old records happens
+// within a seed: they are copied, leave the disks, are read back, expire, and what nothing leads to goes.
+
+import type { BrokerConfigs } from '../../../src/base/config/broker-configs.ts'
+import type { Prng } from '../../../src/env/sim/prng.ts'
+import { SIM_S3_CONFIGS } from '../../../src/objects/testing/sim-s3.ts'
+import type { TieringBounds } from '../../../src/tiering/tier-pace.ts'
+
+export interface TieringPlan {
+  readonly bounds: TieringBounds
+  readonly cacheBytes: number
+  /** The topic that lasts is tiered from its beginning. */
+  readonly lasts: boolean
+}
+
+const KIB = 1024
+
+export function planTiering(chance: Prng): TieringPlan {
+  const listedSegments = chance.between(2, 12)
+  return {
+    bounds: {
+      pace: {
+        lookMs: chance.pick([50, 200, 500]),
+        restMs: 500,
+        outageMs: 1_000,
+        deletionMs: chance.pick([1_000, 3_000]),
+        startMs: chance.pick([200, 2_000]),
+        cleanMs: 500,
+        orphansMs: chance.pick([1_000, 4_000]),
+      },
+      limits: {
+        batchBytes: chance.pick([8, 64, 1024]) * KIB,
+        batchSegments: chance.between(1, 8),
+        listedSegments,
+        pageSegments: chance.between(1, listedSegments),
+        garbage: chance.pick([8, 40, 2_000]),
+      },
+      partBytes: chance.pick([4, 16, 64]) * KIB,
+    },
+    cacheBytes: chance.pick([0, 64, 1024]) * KIB,
+    lasts: chance.chance(0.8),
+  }
+}
+
+/** Of every node of today's build. */
+export function bucketConfig({ cacheBytes }: TieringPlan): Readonly<Partial<Record<keyof BrokerConfigs, string>>> {
+  return {
+    ...SIM_S3_CONFIGS,
+    'chronik.object.cache.bytes': String(cacheBytes),
+    'log.retention.check.interval.ms': '200',
+  }
+}
+
+/** Of a topic whose older records go from the disks; how many stay differs. */
+export function tieredConfigs(chance: Prng): Readonly<Record<string, string>> {
+  const keeps = chance.pick([
+    { 'local.retention.bytes': '1', 'local.retention.ms': '-2' },
+    { 'local.retention.bytes': '10000', 'local.retention.ms': '-2' },
+    { 'local.retention.bytes': '-2', 'local.retention.ms': '300' },
+  ])
+  return { 'remote.storage.enable': 'true', ...keeps }
+}

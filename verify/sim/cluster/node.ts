@@ -1,0 +1,394 @@
+// A simulated node: the product's own composition root on simulated ports, started again whenever it has died, and the
+// ways in which it can be made to die.
+
+import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
+import type { LossAdmin } from '../../../src/admin/loss-admin.ts'
+import { Level } from '../../../src/base/format-level.ts'
+import { STOP_MS_MAX } from '../../../src/cli/start/stopping.ts'
+import type { Encryption } from '../../../src/peers/transport/encryption.ts'
+import type { MetadataView } from '../../../src/controller/metadata/metadata-view.ts'
+import type { Env } from '../../../src/env/env.ts'
+import type { Prng } from '../../../src/env/sim/prng.ts'
+import type { SimHost } from '../../../src/env/sim/sim-host.ts'
+import type { Simulation } from '../../../src/env/sim/simulation.ts'
+import type { ClusterOptions } from '../../../src/server/cluster-options.ts'
+import type { ChronikOptions } from '../../../src/server/options.ts'
+import { FIRST_RELEASE } from '../../released/releases.ts'
+import type { Build, Product, Products, RunningNode } from './builds.ts'
+import { bucketConfig } from './bucket.ts'
+import type { Departures } from '../invariants/controlled-shutdown.ts'
+import type { Invariants } from '../invariants/raft.ts'
+import { damageSimJournal, identityOn } from '../faults/journal-damage.ts'
+import type { Plan } from './plan.ts'
+import { textOf, type Problem } from '../world/problems.ts'
+import type { TierWatch } from '../invariants/tiered-storage.ts'
+import type { WayBack } from '../invariants/downgrade.ts'
+
+export const NODE_PORT = 9092
+const RAFT_PORT = 9192
+const SECRET = 'known to all simulated nodes'
+const DATA_DIR = '/var/chronik'
+const WATCH_MS = 20
+/** What a node finds in place of its data if the volume is not mounted. */
+const BARE_MOUNT_POINT = '/var/unmounted'
+
+/** Small bounds, and times that fit into a seed. */
+const CONFIG: Readonly<Record<string, string>> = {
+  'offsets.topic.num.partitions': '2',
+  'group.initial.rebalance.delay.ms': '50',
+  'group.min.session.timeout.ms': '500',
+  'log.retention.check.interval.ms': '1000',
+  'log.cleaner.min.cleanable.ratio': '0.1',
+  // The node's clock jumps; what the clients' clocks say must not be refused for that.
+  'log.message.timestamp.after.max.ms': '86400000',
+}
+
+/** What stands between the product and its ports: where errors are planted. */
+export type EnvWrap = (env: Env, nodeId: number) => Env
+
+export const nodeHost = (id: number): string => `node-${id}`
+
+export interface SimNodeOptions {
+  readonly id: number
+  readonly simulation: Simulation
+  readonly plan: Plan
+  readonly products: Products
+  readonly wayBack: WayBack
+  readonly wrap: EnvWrap
+  readonly invariants: Invariants
+  readonly tiers: TierWatch | undefined
+  readonly departures: Departures
+  readonly report: (problem: Problem) => void
+}
+
+export class SimNode {
+  readonly id: number
+  readonly host: SimHost
+  readonly #simulation: Simulation
+  readonly #plan: Plan
+  readonly #products: Products
+  readonly #wayBack: WayBack
+  readonly #wrap: EnvWrap
+  readonly #report: (problem: Problem) => void
+  readonly #invariants: Invariants
+  readonly #tiers: TierWatch | undefined
+  readonly #departures: Departures
+  #chronik: RunningNode | undefined
+  #restartAtMs: number | undefined = 0
+  /** While there is one, the disk may make the node fail by itself. */
+  readonly diskFaults = new Set<symbol>()
+  #fatalsSeen = 0
+  starts = 0
+  /** What it begins as, from its next start on. */
+  build: Build
+  /** What its present or last process is. */
+  #begun: Build
+  #begunMs = 0
+  /** Its data is gone, and it must be refused from then on. */
+  wiped = false
+  /** As an operator gives it at each start. */
+  #lostDirectory: string | undefined
+  /** A spare has not been started yet. A node that is away is not restarted. A retired node is switched off for good. */
+  service: 'spare' | 'in' | 'away' | 'retired'
+  /** Whether it is started with a Raft port. A single node needs one only to grow. */
+  hasRaftPort: boolean
+  /** Whether it is started without a node id, so that the controller assigns one. */
+  omitsNodeId = false
+  /** While true, it is started on an empty directory, with `--join` unless it is the only founder. The cluster must refuse it. */
+  isUnmounted = false
+  /** Whether the cluster has removed it, after which it may refuse to run. */
+  isRemoved: () => boolean = () => false
+  /** Of its present or last process. */
+  metadata: MetadataView | undefined
+  /** The nodes that it asks for admission; undefined for a founder. */
+  #seeds: readonly number[] | undefined
+
+  constructor(options: SimNodeOptions) {
+    const { id, simulation, plan } = options
+    this.id = id
+    this.build = plan.builds?.[id - 1] ?? 'today'
+    this.#begun = this.build
+    this.service = id <= plan.nodes ? 'in' : 'spare'
+    this.hasRaftPort = plan.nodes > 1 || id > plan.nodes
+    this.#simulation = simulation
+    this.#plan = plan
+    this.#products = options.products
+    this.#wayBack = options.wayBack
+    this.#wrap = options.wrap
+    this.#invariants = options.invariants
+    this.#tiers = options.tiers
+    this.#departures = options.departures
+    this.#report = options.report
+    this.host = simulation.host(nodeHost(id))
+    this.host.faults.syncSlowness = plan.syncSlowness[id - 1] ?? 1
+  }
+
+  get isUp(): boolean {
+    return this.#chronik !== undefined && this.host.alive && !this.host.paused
+  }
+
+  get runsRelease(): boolean {
+    return this.#begun === 'released'
+  }
+
+  /** What its operator tells it; undefined while it does not run. */
+  get admin(): ClusterAdmin | undefined {
+    return this.#chronik?.admin
+  }
+
+  /** Of formats: the one in force, as far as it knows. Version 0.1.0 does not say it. */
+  get level(): number {
+    return this.#chronik?.admin.view().level?.inForce ?? Level.FIRST
+  }
+
+  /** What its operator may have to accept as lost; undefined while it does not run. */
+  get losses(): LossAdmin | undefined {
+    return this.#chronik?.losses
+  }
+
+  /** Starts it, and watches from then on that it runs. */
+  watch(): void {
+    if (this.service === 'retired') return
+    this.#wayBack.isOpen()
+    this.#noteFatals()
+    if (!this.host.alive) {
+      this.#chronik = undefined
+      this.#restartAtMs ??= this.#simulation.nowMs + this.#simulation.chance.between(1, 500)
+      if (this.#simulation.nowMs >= this.#restartAtMs) this.boot()
+    }
+    this.#simulation.after(WATCH_MS, () => this.watch())
+  }
+
+  /** Puts a spare into service. */
+  join(seeds: readonly number[]): void {
+    this.#seeds = seeds
+    this.service = 'in'
+    this.watch()
+  }
+
+  retire(): void {
+    this.service = 'retired'
+    this.kill()
+  }
+
+  /** Begins a process now, if none runs. */
+  boot(): void {
+    if (this.host.alive || this.service !== 'in') return
+    this.#restartAtMs = undefined
+    this.#chronik = undefined
+    this.#departures.ended(this.id)
+    this.starts += 1
+    const product = this.#product()
+    if (this.#plan.moves && this.starts > 1) this.#move()
+    const env = this.host.boot()
+    const start = this.starts
+    const { tiering } = this.#plan
+    const options: ChronikOptions = {
+      ...(this.omitsNodeId || this.isUnmounted ? {} : { nodeId: this.id }),
+      dataDir: this.isUnmounted ? BARE_MOUNT_POINT : DATA_DIR,
+      listeners: [{ name: 'PLAINTEXT', port: NODE_PORT, ...this.#listensOn }],
+      ...(this.hasRaftPort ? { cluster: this.#cluster() } : {}),
+      config: this.#config(),
+      storage: this.#plan.storage,
+      ...(tiering === undefined ? {} : { tiering: tiering.bounds }),
+      observer: {
+        ...this.#invariants.observer(this.id, start),
+        follows: (metadata) => {
+          // The observer's type shows only the reading half of the node's controller.
+          this.metadata = metadata as MetadataView
+          this.#tiers?.follow(metadata)
+          if (this.#begun === 'today') this.#invariants.follow(metadata)
+        },
+      },
+      env: this.#wrap(env, this.id),
+    }
+    product.start(options).then(
+      (chronik) => {
+        if (start === this.starts) this.#chronik = chronik
+        if (!this.wiped) return
+        const text = 'it serves, although its directory was emptied'
+        this.#report({ name: 'node-with-amnesia', where: this.host.name, text })
+      },
+      (error: unknown) => this.#startFailed(start, error),
+    )
+  }
+
+  #move(): void {
+    const chance = this.#simulation.chance.split(`move ${this.id} ${this.starts}`)
+    const lagMs = chance.pick([0, 0, chance.between(1, 300), chance.between(300, 3_000)])
+    this.#simulation.network.renumber(this.host.name, lagMs)
+  }
+
+  /** Version 0.1.0 does not wait until its name leads to it. */
+  get #listensOn(): { readonly host: string; readonly advertisedHost?: string } {
+    const { moves, release } = this.#plan
+    const { name } = this.host
+    const onAll = moves && (release === FIRST_RELEASE || this.id % 2 === 0)
+    return onAll ? { host: '0.0.0.0', advertisedHost: name } : { host: name }
+  }
+
+  #product(): Product {
+    if (this.build === 'released' && !this.#wayBack.isOpen()) this.build = 'today'
+    this.#begun = this.build
+    this.#begunMs = this.#simulation.nowMs
+    const product = this.#products[this.build]
+    if (product === undefined) throw new Error(`the build ${this.build} was not loaded`)
+    return product
+  }
+
+  #cluster(): ClusterOptions {
+    const founders = Array.from({ length: this.#plan.nodes }, (_, i) => i + 1)
+    const addressOf = (id: number) => ({ host: nodeHost(id), port: RAFT_PORT })
+    const others = founders.filter((id) => id !== this.id)
+    const join = (this.#seeds ?? (this.isUnmounted && others.length > 0 ? others : undefined))?.map(addressOf)
+    const peers = founders.map((nodeId) => ({ nodeId, ...addressOf(nodeId) }))
+    return {
+      raft: { host: this.#listensOn.host, port: RAFT_PORT },
+      ...(join !== undefined ? { join } : peers.length > 1 ? { peers } : {}),
+      secret: SECRET,
+      ...(this.#lostDirectory === undefined ? {} : { lostDirectory: this.#lostDirectory }),
+    }
+  }
+
+  #config(): Record<string, string> {
+    const { nodes, segmentBytes, metadataSnapshotRecords, upgradeDelayMs, tiering } = this.#plan
+    const recent = {
+      'chronik.cluster.encryption': this.#encryption(),
+      'chronik.stop.wait.ms': String(this.#plan.stopWaitMs),
+    }
+    // Version 0.1.0 has none of these configs.
+    const isRecent = this.#begun === 'today' || this.#plan.release !== FIRST_RELEASE
+    const knowsDelay = isRecent && upgradeDelayMs !== undefined
+    return {
+      ...CONFIG,
+      'log.segment.bytes': String(segmentBytes),
+      'chronik.metadata.snapshot.records': String(metadataSnapshotRecords),
+      'log.cleaner.backoff.ms': String(this.#plan.compactionMs),
+      'offsets.topic.replication.factor': String(Math.min(3, nodes)),
+      ...(isRecent ? recent : {}),
+      ...(isRecent && tiering !== undefined ? bucketConfig(tiering) : {}),
+      ...(knowsDelay ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
+      ...this.#plan.configs?.[this.#begun],
+    }
+  }
+
+  #encryption(): Encryption {
+    const { encryption, release } = this.#plan
+    if (encryption !== 'changing') return encryption
+    // Version 0.1.0 can't encrypt.
+    const count = release === FIRST_RELEASE ? 2 : 3
+    const policies = (['preferred', 'accepted', 'required'] as const).slice(0, count)
+    return policies[(this.starts + this.id) % policies.length]!
+  }
+
+  /** SIGKILL; started again after `downMs`, or soon. */
+  kill(downMs?: number): void {
+    this.host.kill()
+    this.#noteDeath(downMs)
+  }
+
+  powerCut(downMs?: number): void {
+    this.host.powerCut()
+    this.#noteDeath(downMs)
+  }
+
+  wipe(): void {
+    this.host.wipe()
+    this.wiped = true
+    this.#noteDeath()
+  }
+
+  /** Found at the next start. The metadata must be there: a node that has not joined yet has nothing to lose. */
+  damageJournal(chance: Prng): void {
+    if (this.wiped || !this.isUp) return
+    this.host.kill()
+    damageSimJournal(this.host, DATA_DIR, chance)
+    this.#noteDeath()
+  }
+
+  /** The same holds for it. The operator knows how the lost directory was called. */
+  newDisk(): void {
+    if (this.wiped || !this.isUp) return
+    this.host.kill()
+    this.#lostDirectory = identityOn(this.host, DATA_DIR)
+    this.host.wipe()
+    this.#noteDeath()
+  }
+
+  runs(start: number): boolean {
+    return start === this.starts && this.host.alive
+  }
+
+  /** Kills or cuts at the n-th step of its disk from now on. */
+  crashAtStep(steps: number, crash: 'kill' | 'cut', then: () => void = () => {}): void {
+    let left = steps
+    this.host.onDiskStep = () => {
+      left -= 1
+      if (left > 0) return
+      this.host.onDiskStep = undefined
+      if (!this.host.alive) return
+      if (crash === 'kill') this.kill()
+      else this.powerCut()
+      then()
+    }
+  }
+
+  /** A clean stop, and a start; what goes wrong is told, unless the disk made it. */
+  restart(): void {
+    const { starts } = this
+    this.stop().catch((error: unknown) => this.#startFailed(starts, error, 'stop'))
+  }
+
+  /** A clean stop, as `chronik start` does it on a signal, and a start. */
+  async stop(): Promise<void> {
+    const chronik = this.#chronik
+    if (chronik === undefined) return
+    const { starts } = this
+    this.#chronik = undefined
+    if (this.#plan.stopWaitMs > 0 && chronik.leave !== undefined) {
+      this.#departures.told(this.id)
+      await chronik.leave()
+      const { nodes } = chronik.admin.view()
+      const up = nodes.filter((node) => node.up && node.nodeId !== this.id)
+      this.#departures.goes(
+        this.id,
+        up.map(({ nodeId }) => nodeId),
+      )
+    }
+    // The process ends where that takes too long, as with a disk that is slow.
+    const late = new Promise<void>((resolve) => this.#simulation.after(STOP_MS_MAX, resolve))
+    await Promise.race([chronik.stop(), late])
+    if (!this.runs(starts)) return
+    this.host.kill()
+    this.#restartAtMs = this.#simulation.nowMs
+  }
+
+  #noteDeath(downMs?: number): void {
+    this.#chronik = undefined
+    this.#restartAtMs = downMs === undefined ? undefined : this.#simulation.nowMs + downMs
+  }
+
+  /** A start may fail where the disk made it fail, and only there. */
+  #startFailed(start: number, error: unknown, what = 'start'): void {
+    if (start !== this.starts || !this.host.alive) return
+    if (error instanceof Error && error.name === 'NodeRemovedError' && this.isRemoved()) {
+      return this.retire()
+    }
+    const isRefused = this.wiped || this.isUnmounted
+    if (this.diskFaults.size === 0 && !isRefused) this.#failed(`${what} failed: ${textOf(error)}`)
+    this.kill(this.wiped ? 2_000 : undefined)
+  }
+
+  #noteFatals(): void {
+    const fresh = this.host.fatals.slice(this.#fatalsSeen)
+    this.#fatalsSeen = this.host.fatals.length
+    if (this.diskFaults.size > 0) return
+    for (const text of fresh) this.#failed(`it ended itself: ${text}`)
+  }
+
+  #failed(text: string): void {
+    const problem: Problem = { name: 'node-failed', where: this.host.name, text }
+    if (this.#begun === 'released' && this.#wayBack.isRefused(problem, this.#begunMs)) return
+    this.#report(problem)
+  }
+}

@@ -1,0 +1,35 @@
+// Damage of a simulated node's journal, as a failing disk would do it: in what later frames show to have been durable; and what a
+// disk says of itself before it is taken away.
+
+import type { SimHost } from '../../../src/env/sim/sim-host.ts'
+import type { Prng } from '../../../src/env/sim/prng.ts'
+import { placeToDamage, type FileBytes } from '../../../src/storage/recovery/damage-journal.ts'
+
+const BIT = 4
+
+/** False: there is nothing to damage yet. */
+export function damageSimJournal(host: SimHost, directory: string, chance: Prng): boolean {
+  const files = host.files.files().filter(({ path }) => path.startsWith(`${directory}/`))
+  const bytesOf = (wanted: (path: string) => boolean): FileBytes[] =>
+    files
+      .filter(({ path }) => wanted(path.slice(directory.length + 1)))
+      .map(({ path, file }) => {
+        const bytes = new Uint8Array(file.bytes)
+        file.read(bytes, 0)
+        return { path, bytes }
+      })
+  const [checkpoint] = bytesOf((path) => path === 'checkpoint')
+  if (checkpoint === undefined) return false
+  const journal = bytesOf((path) => path.startsWith('journal/'))
+  const place = placeToDamage(checkpoint, journal, chance.float())
+  files.find(({ path }) => path === place.path)?.file.flipBit(place.position, BIT)
+  return true
+}
+
+export function identityOn(host: SimHost, directory: string): string {
+  const entry = host.files.files().find(({ path }) => path === `${directory}/chronik.json`)
+  const bytes = new Uint8Array(entry?.file.bytes ?? 0)
+  entry?.file.read(bytes, 0)
+  const { directoryId } = JSON.parse(new TextDecoder().decode(bytes)) as { directoryId: string }
+  return directoryId
+}

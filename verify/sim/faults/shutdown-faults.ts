@@ -1,0 +1,24 @@
+// Whoever stops machines knows nothing of the cluster: several nodes are told to stop at nearly the same moment.
+
+import type { Prng } from '../../../src/env/sim/prng.ts'
+import { shuffled } from './cluster-faults.ts'
+import type { FaultTargets, Strike } from './injector.ts'
+
+/** Only where nodes wait until the others can do without them. */
+export const STOP_FAULTS = [
+  /** Two nodes, more, or all. */
+  'stop-some',
+] as const
+export type StopFaultName = (typeof STOP_FAULTS)[number]
+
+export const STOP_STRIKES: Readonly<Record<StopFaultName, Strike>> = { 'stop-some': stopSome }
+
+function stopSome({ nodes, later }: FaultTargets, chance: Prng): void {
+  const withinMs = chance.pick([0, 5, 300])
+  const some = shuffled(nodes, chance).slice(0, chance.pick([2, 2, nodes.length]))
+  for (const node of some) {
+    later(chance.between(0, withinMs), () => {
+      if (node.isUp) node.restart()
+    })
+  }
+}

@@ -1,0 +1,112 @@
+// Faults of the object store, which all nodes share, and of the way there.
+
+import type { Prng } from '../../../src/env/sim/prng.ts'
+import type { Simulation } from '../../../src/env/sim/simulation.ts'
+import { NO_ODD_ANSWERS } from '../../../src/objects/testing/odd-answers.ts'
+import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
+import type { FaultTargets, Strike } from './injector.ts'
+import type { PlannedFault } from '../cluster/plan.ts'
+
+/** Only where a seed has a store. */
+export const STORE_FAULTS = [
+  /** It answers nobody. */
+  'store-down',
+  /** Each answer takes its time. */
+  'store-slow',
+  /** It asks to be left alone, or fails, again and again. */
+  'store-busy',
+  /** It takes no new objects. */
+  'store-full',
+  /** It lets nobody in. */
+  'store-forbidden',
+  /** It does what it is asked, and nobody hears of it. */
+  'store-unheard',
+  /** Answers end in the middle. */
+  'store-cut',
+  /** What it lists was there some time ago. */
+  'store-lists-late',
+  /** One node can't reach it, or does not hear it. */
+  'store-out-of-reach',
+] as const
+export type StoreFaultName = (typeof STORE_FAULTS)[number]
+
+type Faults = SimS3['faults']
+
+const STORE = 's3'
+
+/** What each fault of the store itself sets. */
+export const STORE_FAULT_SETTINGS = {
+  'store-down': () => ({ isDown: true }),
+  'store-slow': (chance) => ({ slowMs: chance.pick([50, 500, 3_000]) }),
+  'store-busy': (chance) => ({ slowDown: chance.pick([0.2, 0.8, 1]), internalError: chance.pick([0, 0.3]) }),
+  'store-full': () => ({ isFull: true }),
+  'store-forbidden': () => ({ isForbidden: true }),
+  'store-unheard': (chance) => ({ lostAnswer: chance.pick([0.1, 0.5]) }),
+  'store-cut': (chance) => ({ cutAnswer: chance.pick([0.1, 0.5]) }),
+  'store-lists-late': (chance) => ({ listLagMs: chance.between(100, 5_000) }),
+} satisfies Record<string, (chance: Prng) => Partial<Faults>>
+
+export const STORE_STRIKES: Readonly<Record<StoreFaultName, Strike>> = {
+  'store-down': lasting(STORE_FAULT_SETTINGS['store-down']),
+  'store-slow': lasting(STORE_FAULT_SETTINGS['store-slow']),
+  'store-busy': lasting(STORE_FAULT_SETTINGS['store-busy']),
+  'store-full': lasting(STORE_FAULT_SETTINGS['store-full']),
+  'store-forbidden': lasting(STORE_FAULT_SETTINGS['store-forbidden']),
+  'store-unheard': lasting(STORE_FAULT_SETTINGS['store-unheard']),
+  'store-cut': lasting(STORE_FAULT_SETTINGS['store-cut']),
+  'store-lists-late': lasting(STORE_FAULT_SETTINGS['store-lists-late']),
+  'store-out-of-reach': ({ simulation, node }, chance) => {
+    const { network } = simulation
+    const [from, to] = chance.chance(0.5) ? [node.host.name, STORE] : [STORE, node.host.name]
+    network.block(from, to)
+    simulation.after(chance.between(200, 6_000), () => network.unblock(from, to))
+  },
+}
+
+const WELL: Faults = {
+  isDown: false,
+  isFull: false,
+  isForbidden: false,
+  slowDown: 0,
+  internalError: 0,
+  lostAnswer: 0,
+  cutAnswer: 0,
+  slowMs: 0,
+  listLagMs: 0,
+  ...NO_ODD_ANSWERS,
+}
+
+export const healStore = (store: SimS3): void => void Object.assign(store.faults, WELL)
+
+function lasting(faultsOf: (chance: Prng) => Partial<Faults>): Strike {
+  return ({ simulation, store }: FaultTargets, chance) => {
+    if (store === undefined) throw new Error('a plan with faults of a store has one')
+    const faults = faultsOf(chance)
+    const durationMs = chance.pick([chance.between(100, 1_000), chance.between(1_000, 8_000)])
+    sufferFor(simulation, store, faults, durationMs)
+  }
+}
+
+/** Another fault of the same kind may end it earlier. */
+export function sufferFor(simulation: Simulation, store: SimS3, faults: Partial<Faults>, durationMs: number): void {
+  Object.assign(store.faults, faults)
+  simulation.after(durationMs, () => {
+    for (const name of Object.keys(faults) as (keyof Faults)[]) {
+      Object.assign(store.faults, { [name]: WELL[name] })
+    }
+  })
+}
+
+/** Their numbers begin here, so that they are the same whatever else is planned. */
+const FIRST_INDEX = 1000
+
+/** In most of the seeds that have faults at all. */
+export function planStoreFaults(chance: Prng, durationMs: number, only?: readonly StoreFaultName[]): PlannedFault[] {
+  if (only === undefined && chance.chance(0.2)) return []
+  const count = chance.between(1, Math.max(2, Math.floor(durationMs / 4_000)))
+  return Array.from({ length: count }, (_, i) => ({
+    name: chance.pick(only ?? STORE_FAULTS),
+    atMs: chance.between(50, durationMs - 500),
+    index: FIRST_INDEX + i,
+  }))
+}

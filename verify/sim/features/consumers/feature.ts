@@ -1,0 +1,185 @@
+// One group whose members come and go, pause, crash, and change between the classic and the consumer protocol, while its topic grows.
+
+import { createPartitions } from '../../../../src/protocol/messages/create-partitions.ts'
+import { listGroups } from '../../../../src/protocol/messages/list-groups.ts'
+import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import type { Client } from '../../client/client.ts'
+import { TIMELINE_MS } from '../../cluster/aimed-plan.ts'
+import { STAGE_MS_MAX, stuck, type Workload } from '../../world/feature.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import { ClassicMember } from './classic-member.ts'
+import { ConsumerMember } from './consumer-member.ts'
+import { GROUP, type GroupLedger, type Member, SESSION_MS, TOPIC } from './member.ts'
+import { checkFetchedOffset, checkTenures } from './ownership.ts'
+
+type Protocol = 'classic' | 'consumer'
+
+const SLOTS = 3
+const FIRST_PARTITIONS = 3
+/** The operator prefers each protocol of a rollout for this long. */
+const ROLLOUT_STEP_MS = 1_000
+const ROLLOUTS: readonly (readonly Protocol[])[] = [
+  ['consumer'],
+  ['classic', 'consumer'],
+  ['consumer', 'classic'],
+  ['classic', 'consumer', 'classic'],
+  ['consumer', 'classic', 'consumer'],
+]
+
+export class ConsumerWorkload implements Workload {
+  readonly topics = [{ name: TOPIC, partitions: FIRST_PARTITIONS }]
+  readonly #world: WorkloadWorld
+  readonly #chance: Prng
+  readonly #ledger: GroupLedger = { tenures: [], commits: [] }
+  /** By slot. */
+  readonly #members = new Map<number, Member>()
+  readonly #rollout: readonly Protocol[]
+  readonly #isCooperative: boolean
+  #partitions = FIRST_PARTITIONS
+  #startedMs = 0
+  #grown: Promise<void> | undefined
+
+  constructor(world: WorkloadWorld) {
+    this.#world = world
+    this.#chance = world.simulation.chance.split('consumers')
+    this.#rollout = this.#chance.pick(ROLLOUTS)
+    this.#isCooperative = this.#chance.chance(0.5)
+  }
+
+  start(): void {
+    this.#startedMs = this.#world.nowMs
+    for (let slot = 0; slot < SLOTS; slot++) {
+      this.#fill(slot, this.#chance.chance(0.25) ? `instance-${slot}` : null)
+    }
+    void this.#world.spawn('watcher', (client) => this.#watch(client))
+    if (this.#chance.chance(0.5)) {
+      this.#grown = this.#world.spawn('operator', async (client) => {
+        await grow(client, TOPIC, FIRST_PARTITIONS + 2)
+        this.#partitions += 2
+      })
+    }
+  }
+
+  async finish(): Promise<void> {
+    const world = this.#world
+    const healedMs = world.nowMs
+    const converged = Promise.resolve(this.#grown).then(() => world.until(() => this.#isConverged(healedMs)))
+    const isConverged = await world.stage(converged, STAGE_MS_MAX, () => {
+      const owners = [...this.#members.values()].map(
+        ({ client, owned, settledMs }) =>
+          `${client.name} [${[...owned.keys()].join()}]${settledMs < 0 ? ' unsettled' : ''}`,
+      )
+      return { name: 'not-converged', where: GROUP, text: `${this.#partitions} partitions: ${owners.join(', ')}` }
+    })
+    for (const problem of checkTenures(this.#ledger.tenures)) world.report(problem)
+    if (!isConverged) return
+    const fetched = world.spawn('auditor', (client) => this.#checkOffsets(client))
+    await world.stage(fetched, STAGE_MS_MAX, stuck('OffsetFetch'))
+  }
+
+  #isConverged(sinceMs: number): boolean {
+    const members = [...this.#members.values()]
+    const tenures = members.flatMap(({ owned }) => [...owned.values()])
+    return (
+      members.length === SLOTS &&
+      members.every(({ settledMs }) => settledMs > sinceMs) &&
+      tenures.length === this.#partitions &&
+      new Set(tenures.map(({ partition }) => partition)).size === this.#partitions &&
+      tenures.every(({ provenMs }) => provenMs > sinceMs)
+    )
+  }
+
+  get #protocol(): Protocol {
+    const step = Math.floor((this.#world.nowMs - this.#startedMs) / ROLLOUT_STEP_MS)
+    return this.#rollout[Math.min(step, this.#rollout.length - 1)]!
+  }
+
+  /** Starts a member, and the next one whenever that has ended. */
+  #fill(slot: number, instanceId: string | null): void {
+    const world = this.#world
+    const protocol = this.#protocol
+    const again = (): void => {
+      this.#members.delete(slot)
+      if (world.problems.length === 0) this.#fill(slot, instanceId)
+    }
+    const main = async (client: Client): Promise<void> => {
+      const classic = { isCooperative: this.#isCooperative, partitions: () => this.#partitions }
+      const member =
+        protocol === 'classic'
+          ? new ClassicMember(client, this.#ledger, instanceId, classic)
+          : new ConsumerMember(client, this.#ledger, instanceId)
+      this.#members.set(slot, member)
+      await client.sleep(client.chance.between(0, 150))
+      while (!client.misbehaves(protocol === this.#protocol ? 0.02 : 0.3)) {
+        await member.step()
+        if (client.misbehaves(0.005)) world.crash(client.name)
+        if (!client.misbehaves(0.04)) continue
+        client.note('pauses')
+        // Either the member races with its expiry, or its partitions have a new owner when it wakes up.
+        await client.sleep(SESSION_MS + client.chance.pick([client.chance.between(-120, 20), 600, 800]))
+        await member.commit()
+      }
+      client.note('leaves')
+      await member.leave()
+    }
+    void world.spawn(`${protocol}-${slot}`, main, again).then(again)
+  }
+
+  /** Counts the migrations, and requires that none loses an offset. */
+  async #watch(client: Client): Promise<void> {
+    let before: string | undefined
+    while (this.#world.isFaulty) {
+      await client.sleep(200)
+      const { response } = await client.call(listGroups, {
+        to: { group: GROUP },
+        version: 5,
+        body: { statesFilter: [], typesFilter: [] },
+        errorOf: ({ errorCode }) => errorCode,
+      })
+      const type = response?.groups.find(({ groupId }) => groupId === GROUP)?.groupType.toLowerCase()
+      if (type === undefined) client.forget({ group: GROUP })
+      if (type === undefined || type === before) continue
+      if (before !== undefined) this.#world.count(`migrations to ${type}`)
+      client.note(`the group's type is ${type}`)
+      before = type
+      await this.#checkOffsets(client)
+    }
+  }
+
+  async #checkOffsets(client: Client): Promise<void> {
+    const sentMs = this.#world.nowMs
+    const partitionIndexes = Array.from({ length: this.#partitions }, (_, i) => i)
+    const { topics } = await client.insist(offsetFetch, {
+      to: { group: GROUP },
+      version: 7,
+      body: { groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes }] },
+      errorOf: (response) => response.errorCode || response.topics[0]!.partitions[0]!.errorCode,
+    })
+    for (const { partitionIndex: partition, committedOffset: offset } of topics[0]!.partitions) {
+      const problems = checkFetchedOffset(this.#ledger.commits, { partition, offset, sentMs })
+      for (const problem of problems) this.#world.report(problem)
+    }
+  }
+}
+
+/** Adds partitions during the faults, or after them, when no other change makes the group assign again. */
+export async function grow(client: Client, name: string, count: number): Promise<void> {
+  await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
+  for (;;) {
+    const { outcome, isRetriable } = await client.call(createPartitions, {
+      to: client.chance.between(1, client.world.plan.nodes),
+      version: 3,
+      body: { topics: [{ name, count, assignments: null }], timeoutMs: 500, validateOnly: false },
+      errorOf: ({ results }) => results[0]!.errorCode,
+    })
+    // The second: an earlier attempt has succeeded.
+    if (outcome === 'NONE' || outcome === 'INVALID_PARTITIONS') break
+    if (!isRetriable && outcome !== 'INVALID_REPLICATION_FACTOR') {
+      throw new Error(`CreatePartitions: unexpected ${outcome}`)
+    }
+    await client.backOff()
+  }
+  client.note(`${name} has ${count} partitions`)
+  client.world.count('grown topics')
+}

@@ -1,0 +1,106 @@
+// What the members of both consumer protocols do with their partitions: they commit offsets, which proves their tenures.
+
+import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
+import type { Client, Outcome } from '../../client/client.ts'
+import type { Commit, Tenure } from './ownership.ts'
+
+export const GROUP = 'readers'
+export const TOPIC = 'tasks'
+export const SESSION_MS = 700
+export const HEARTBEAT_MS = 100
+
+export interface GroupLedger {
+  readonly tenures: Tenure[]
+  readonly commits: Commit[]
+}
+
+/** Errors after which a member has lost its partitions. */
+export const EXPELLED: ReadonlySet<Outcome> = new Set([
+  'UNKNOWN_MEMBER_ID',
+  'ILLEGAL_GENERATION',
+  'FENCED_MEMBER_EPOCH',
+  'FENCED_INSTANCE_ID',
+  'GROUP_ID_NOT_FOUND',
+])
+
+export abstract class Member {
+  readonly client: Client
+  readonly owned = new Map<number, Tenure>()
+  /** When the last heartbeat was sent that found nothing to change; -1 after any other. */
+  settledMs = -1
+  protected readonly instanceId: string | null
+  protected memberId = ''
+  /** The generation of a classic member, and the member epoch of any other. */
+  protected epoch = 0
+  readonly #ledger: GroupLedger
+
+  constructor(client: Client, ledger: GroupLedger, instanceId: string | null) {
+    this.client = client
+    this.#ledger = ledger
+    this.instanceId = instanceId
+  }
+
+  /** One heartbeat, and what follows from it. */
+  abstract step(): Promise<void>
+  abstract leave(): Promise<void>
+
+  /** Proves the tenures of the owned partitions, if the coordinator accepts it. */
+  async commit(): Promise<void> {
+    if (this.owned.size === 0) return
+    const { world } = this.client
+    const { commits } = this.#ledger
+    const sentMs = world.nowMs
+    const sent = [...this.owned.values()].map((tenure, i) => {
+      const commit: Commit = { partition: tenure.partition, offset: commits.length + i, sentMs }
+      return { tenure, commit }
+    })
+    commits.push(...sent.map(({ commit }) => commit))
+    const partitions = sent.map(({ commit }) => {
+      return { partitionIndex: commit.partition, committedOffset: commit.offset, committedMetadata: '' }
+    })
+    const { outcome, isRetriable, response } = await this.client.call(offsetCommit, {
+      to: { group: GROUP },
+      version: 9,
+      body: {
+        groupId: GROUP,
+        memberId: this.memberId,
+        groupInstanceId: this.instanceId,
+        generationIdOrMemberEpoch: this.epoch,
+        topics: [{ name: TOPIC, partitions }],
+      },
+      errorOf: ({ topics }) => topics[0]!.partitions[0]!.errorCode,
+    })
+    const isExpected = ['NONE', 'STALE_MEMBER_EPOCH', 'REBALANCE_IN_PROGRESS'].includes(outcome)
+    if (!isExpected && !isRetriable && !EXPELLED.has(outcome)) {
+      throw new Error(`OffsetCommit: unexpected ${outcome}`)
+    }
+    for (const { partitionIndex, errorCode } of response?.topics[0]?.partitions ?? []) {
+      const { tenure, commit } = sent.find((one) => one.commit.partition === partitionIndex)!
+      if (errorCode !== 0) continue
+      tenure.provenMs = sentMs
+      commit.confirmedMs = world.nowMs
+    }
+  }
+
+  /** From now on the member owns exactly these. */
+  protected own(partitions: readonly number[]): void {
+    const { client, owned } = this
+    const before = [...owned.keys()].join()
+    for (const partition of owned.keys()) if (!partitions.includes(partition)) owned.delete(partition)
+    for (const partition of partitions) {
+      if (owned.has(partition)) continue
+      const tenure = { member: client.name, partition, fromMs: client.world.nowMs, provenMs: -1 }
+      owned.set(partition, tenure)
+      this.#ledger.tenures.push(tenure)
+      client.world.count('assigned partitions')
+    }
+    const after = [...owned.keys()].join()
+    if (after !== before) client.note(`owns [${after}] in epoch ${this.epoch}`)
+  }
+
+  protected expelled(outcome: Outcome): void {
+    this.client.note(`is out: ${outcome}`)
+    this.client.world.count('fenced members')
+    this.own([])
+  }
+}

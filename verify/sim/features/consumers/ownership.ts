@@ -1,0 +1,51 @@
+// Who owned which partition when. A member may believe that it owns a partition long after it was fenced, so belief is not enough: a
+// tenure lasts from the receipt of the assignment to the sending of the member's last successful OffsetCommit for the partition. That
+// commit went through the coordinator's log, so the member had been neither fenced nor relieved when it sent it.
+
+import type { Problem } from '../../world/problems.ts'
+
+export interface Tenure {
+  readonly member: string
+  readonly partition: number
+  readonly fromMs: number
+  /** -1: no commit has succeeded. */
+  provenMs: number
+}
+
+export interface Commit {
+  readonly partition: number
+  /** Unique within a seed. */
+  readonly offset: number
+  readonly sentMs: number
+  confirmedMs?: number
+}
+
+export function checkTenures(tenures: readonly Tenure[]): Problem[] {
+  const problems: Problem[] = []
+  const proven = tenures.filter(({ provenMs }) => provenMs >= 0).toSorted((a, b) => a.fromMs - b.fromMs)
+  const longest = new Map<number, Tenure>()
+  for (const tenure of proven) {
+    const before = longest.get(tenure.partition)
+    if (before !== undefined && tenure.fromMs < before.provenMs) {
+      const text = `${describe(before)}, and ${describe(tenure)}`
+      problems.push({ name: 'two-owners', where: `partition ${tenure.partition}`, text })
+    }
+    if (tenure.provenMs > (before?.provenMs ?? -1)) longest.set(tenure.partition, tenure)
+  }
+  return problems
+}
+
+function describe({ member, fromMs, provenMs }: Tenure): string {
+  return `${member} from ${fromMs.toFixed(1)} to ${provenMs.toFixed(1)} ms`
+}
+
+/** An offset that was fetched at `sentMs` must not have been replaced by a commit that was confirmed before. */
+export function checkFetchedOffset(commits: readonly Commit[], { partition, offset, sentMs }: Commit): Problem[] {
+  const ofPartition = commits.filter((commit) => commit.partition === partition)
+  const source = ofPartition.find((commit) => commit.offset === offset)
+  const writtenByMs = source === undefined ? -1 : (source.confirmedMs ?? Infinity)
+  const newer = ofPartition.find((commit) => commit.sentMs > writtenByMs && (commit.confirmedMs ?? Infinity) < sentMs)
+  if (newer === undefined) return []
+  const text = `${offset} at ${sentMs.toFixed(1)} ms, after the commit of ${newer.offset} was confirmed`
+  return [{ name: 'offset-lost', where: `partition ${partition}`, text }]
+}

@@ -1,0 +1,275 @@
+// Planted bugs of voter changes and of joining: each breaks one rule.
+
+import { asOffset } from '../../../../src/base/brand.ts'
+import { Level } from '../../../../src/base/format-level.ts'
+import { VoterSet } from '../../../../src/base/voter-set.ts'
+import { ClusterNode } from '../../../../src/peers/cluster-node.ts'
+import { FoundingDelay } from '../../../../src/peers/founding-delay.ts'
+import { METADATA_LOG_ID } from '../../../../src/controller/metadata/metadata-image.ts'
+import { ProgressTracker } from '../../../../src/raft/progress-tracker.ts'
+import { Raft } from '../../../../src/raft/raft.ts'
+import { Replica } from '../../../../src/raft/replica.ts'
+import { Roles } from '../../../../src/raft/roles.ts'
+import { VoterChange } from '../../../../src/raft/voter-change.ts'
+import { RaftLog } from '../../../../src/replicated-log/raft-log.ts'
+import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
+import { MultiRaft } from '../../../../src/replication/multiraft.ts'
+import { RemoteStarts } from '../../../../src/replication/catch-up/remote-starts.ts'
+import { Admission } from '../../../../src/server/members/admission.ts'
+import { LocalStore } from '../../../../src/storage/local-store.ts'
+import { RELEASE_0_2 } from '../../../released/releases.ts'
+import type { Bug } from '../../world/bug.ts'
+import type { ProblemName } from '../../world/problems.ts'
+import { replace, replaceGetter } from '../../world/replace.ts'
+
+export interface MembershipBug extends Bug {
+  /** The finding that must show it. */
+  readonly foundAs: ProblemName
+}
+
+const together =
+  (...undo: (() => void)[]) =>
+  (): void => {
+    for (const one of undo) one()
+  }
+
+/** A winner begins its epoch with other voters than it should. `ended`: the configuration that its log ends with. */
+function beginsWith(choose: (ended: VoterSet, planned: VoterSet) => VoterSet): () => void {
+  let ended: VoterSet | undefined
+  // `votersOfNewEpoch` is called in the step that has just counted the votes.
+  const counted = replace(VoterSet.prototype, 'hasQuorum', (self, original, [test]) => {
+    ended = self
+    return original(test)
+  })
+  const begun = replace(Roles.prototype, 'votersOfNewEpoch', (_self, original) => choose(ended!, original()))
+  return together(begun, counted)
+}
+
+const OF_VOTERS: readonly MembershipBug[] = [
+  {
+    name: 'voters-once-committed',
+    what: 'a follower uses a configuration only once it is committed',
+    foundAs: 'wrong-voters',
+    plant: () =>
+      replaceGetter(Replica.prototype, 'voters', ({ self, hardState, log, commit }, original) =>
+        hardState.votedFor !== self && log.epochs.entries.some(({ epoch }) => epoch === commit.epoch)
+          ? log.votersIn(commit.epoch)
+          : original(),
+      ),
+  },
+  {
+    name: 'elected-by-one-set',
+    what: 'a majority of the outgoing set elects in a joint epoch',
+    foundAs: 'no-quorum',
+    plant: () =>
+      replace(VoterSet.prototype, 'hasQuorum', (self, original, [test]) =>
+        self.isJoint ? new VoterSet(self.current).hasQuorum(test) : original(test),
+      ),
+  },
+  {
+    name: 'committed-by-one-set',
+    what: 'a majority of the incoming set commits in a joint epoch',
+    foundAs: 'no-quorum',
+    plant: () =>
+      replace(VoterSet.prototype, 'reachedByQuorum', (self, original, args) =>
+        self.isJoint ? self.final.reachedByQuorum(...args) : original(...args),
+      ),
+  },
+  {
+    name: 'learner-campaigns',
+    what: 'a replica campaigns although its configuration does not name it',
+    foundAs: 'learner-campaigned',
+    needs: { faults: ['kill-majority'] },
+    plant: () => replace(Replica.prototype, 'isVoter', () => true),
+  },
+  {
+    name: 'no-joint-epoch',
+    what: 'the new voters directly follow the old ones',
+    foundAs: 'illegal-change',
+    plant: () => beginsWith((ended, planned) => (ended.isJoint ? planned : planned.final)),
+  },
+  {
+    name: 'joint-epoch-not-committed',
+    what: 'any winner whose log ends in a joint epoch finishes the change',
+    foundAs: 'illegal-change',
+    needs: { faults: ['kill-leader'], syncSlowness: 20 },
+    steps: ['joint epoch begun'],
+    plant: () => beginsWith((ended, planned) => (ended.isJoint ? ended.final : planned)),
+  },
+  {
+    name: 'removed-voter-finishes',
+    what: 'a leader that is not among the new voters begins their epoch',
+    foundAs: 'illegal-change',
+    plant: () => replace(VoterChange.prototype, 'isInNextSet', () => true),
+  },
+  {
+    name: 'learner-gets-uncommitted',
+    what: 'learners are sent the whole log',
+    foundAs: 'learner-ahead',
+    plant: () =>
+      replace(ProgressTracker.prototype, 'sendLimit', (_self, original, [node, follower]) =>
+        original(node, Object.create(follower, { isVoter: { value: true } }) as typeof follower),
+      ),
+  },
+  {
+    name: 'reset-without-floor',
+    what: 'a log reset sets no floor',
+    foundAs: 'floor-lost',
+    needs: { faults: ['long-down'] },
+    scenario: 'replace',
+    steps: ['final epoch committed'],
+    compactsEagerly: true,
+    plant: () => replace(Replica.prototype, 'raiseFloor', () => {}),
+  },
+  {
+    name: 'healed-by-a-majority',
+    what: 'a suspect is healed before every other voter has confirmed the term',
+    foundAs: 'healed-too-early',
+    scenario: 'damage',
+    plant: () => replace(ProgressTracker.prototype, 'hasSeenAllVoters', () => true),
+  },
+  {
+    name: 'log-start-counts-learners',
+    what: 'a DeleteRecords is confirmed once any one follower has the log start',
+    foundAs: 'no-quorum',
+    plant: () =>
+      replace(Raft.prototype, 'logStartOnMajority', (self, original, [own]) => {
+        const others = [...self.followers.values()].map(({ logStart }) => logStart)
+        return asOffset(Math.max(original(own), Math.min(own, Math.max(0, ...others))))
+      }),
+  },
+]
+
+const OF_REPLICAS: readonly MembershipBug[] = [
+  {
+    name: 'removal-without-tombstone',
+    what: 'a deleted replica is created again without its term, vote and floor',
+    foundAs: 'vote-forgotten',
+    plant: () =>
+      together(
+        replace(LocalStore.prototype, 'drop', (_self, original, [id]) => original(id)),
+        replace(RaftLogHost.prototype, 'open', (_self, original, [{ recordedEpoch: _, ...spec }]) => original(spec)),
+      ),
+  },
+  {
+    name: 'deleted-before-recorded',
+    what: 'a replica is deleted as soon as its own log does not name it',
+    foundAs: 'deleted-too-early',
+    plant: () => {
+      const hosts = new WeakMap<object, RaftLogHost>()
+      return together(
+        replace(RaftLogHost.prototype, 'open', async (self, original, [spec]) => {
+          const log = await original(spec)
+          if (spec.id !== METADATA_LOG_ID && log.voterSet.has(self.nodeId)) hosts.set(log, self)
+          return log
+        }),
+        replace(RaftLog.prototype, 'onCommitted', (self, original, args) => {
+          original(...args)
+          const host = hosts.get(self)
+          if (host === undefined || self.voterSet.has(host.nodeId)) return
+          hosts.delete(self)
+          void Promise.resolve().then(() => host.drop(self.id))
+        }),
+      )
+    },
+  },
+  {
+    name: 'new-replica-created-as-voter',
+    what: "a new replica's descriptor names the new voters, not the initial ones",
+    foundAs: 'wrong-voters',
+    plant: () =>
+      replace(RaftLogHost.prototype, 'open', (self, original, [spec]) => {
+        const { nodeId, directoryId } = self
+        const isNew = !spec.voters.some((voter) => voter.nodeId === nodeId)
+        return original(isNew ? { ...spec, voters: spec.voters.with(-1, { nodeId, directoryId }) } : spec)
+      }),
+  },
+  {
+    name: 'damaged-directory-trusted',
+    what: 'a directory that may have lost replicas creates them again as intact voters',
+    foundAs: 'vote-forgotten',
+    scenario: 'damage',
+    needs: { damages: ['new-disk'] },
+    plant: () =>
+      replace(MultiRaft.prototype, 'open', async (self, original, args) => {
+        if (args[0].id !== METADATA_LOG_ID && self.store.suspect) await self.store.trust()
+        return original(...args)
+      }),
+  },
+  {
+    name: 'compaction-ignores-learners',
+    what: 'compaction removes tombstones below the high watermark while a learner is copying',
+    foundAs: 'tombstones-not-kept',
+    plant: () => replaceGetter(RaftLog.prototype, 'tombstonesKeptFrom', ({ highWatermark }) => highWatermark),
+  },
+  {
+    name: 'learner-skips-unuploaded',
+    what: 'a new replica of a tiered topic begins at the high watermark, not at the end of the manifest',
+    foundAs: 'released-too-much',
+    needs: { tiers: true },
+    plant: () =>
+      together(
+        replace(RaftLog.prototype, 'remoteEnd', (self, original) => original() && self.highWatermark),
+        replace(RemoteStarts.prototype, 'ask', (_self, _original, [, , { to }]) => Promise.resolve(to)),
+      ),
+  },
+]
+
+const OF_NODES: readonly MembershipBug[] = [
+  {
+    name: 'membership-without-level',
+    what: 'partitions may be reassigned at the feature level of version 0.2.0',
+    foundAs: 'below-level',
+    builds: '0.2.0',
+    plant: () => {
+      const { MEMBERSHIP } = Level
+      Object.assign(Level, { MEMBERSHIP: RELEASE_0_2.level })
+      return () => void Object.assign(Level, { MEMBERSHIP })
+    },
+  },
+  {
+    name: 'unknown-members-refused',
+    what: 'a node that was away never learns of the members that joined meanwhile',
+    foundAs: 'change-stuck',
+    scenario: 'away',
+    plant: () =>
+      replace(ClusterNode.prototype, 'peerStates', (_self, original) =>
+        original().map((state) => ({ ...state, mismatch: undefined })),
+      ),
+  },
+  {
+    name: 'join-forgets-replaced-disks',
+    what: 'a joining node is not told which directories were replaced',
+    foundAs: 'change-stuck',
+    scenario: 'damage',
+    needs: { damages: ['new-disk'] },
+    plant: () =>
+      replace(Admission.prototype, 'admit', async (_self, original, args) => {
+        const response = await original(...args)
+        return response.kind === 'admitted' ? { ...response, replaced: [] } : response
+      }),
+  },
+  {
+    name: 'join-from-member-address',
+    what: "an empty directory on a member's host is admitted as another node",
+    foundAs: 'wrong-member',
+    scenario: 'replace',
+    plant: () =>
+      replace(Admission.prototype, 'admit', (_self, original, [directoryId, request]) => {
+        const isFounder = /^node-[123]$/.test(request.address.host)
+        const address = isFounder ? { ...request.address, port: 1 } : request.address
+        return original(directoryId, { ...request, address })
+      }),
+  },
+  {
+    name: 'founds-without-listening',
+    what: 'an empty sole founder founds a cluster before the members of its old one can call',
+    foundAs: 'vote-forgotten',
+    scenario: 'grow',
+    plant: () => replaceGetter(FoundingDelay.prototype, 'isOver', () => true),
+  },
+]
+
+export const MEMBERSHIP_BUGS: readonly MembershipBug[] = [...OF_VOTERS, ...OF_REPLICAS, ...OF_NODES].map((bug) => {
+  return { scenario: 'reassign', ...bug, mode: 'membership' }
+})

@@ -1,0 +1,80 @@
+// After the faults, the metadata, the groups and the disks must agree on who holds which replica.
+
+import { asLogId, asNodeId, type LogId } from '../../../../src/base/brand.ts'
+import { comparePositions } from '../../../../src/base/position.ts'
+import { METADATA_LOG_ID, type MetadataImage } from '../../../../src/controller/metadata/metadata-image.ts'
+import { membershipOf, nodeIdsOf } from '../../../../src/controller/reassignment/membership.ts'
+import type { ObservedGroup } from '../../../../src/replication/observer.ts'
+import { at } from '../../invariants/raft.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import { isSame, type Sets, sorted, textOfSets } from './voter-history.ts'
+
+type Replicas = readonly { readonly node: number; readonly group: ObservedGroup }[]
+
+export function isAlive({ rig }: WorkloadWorld): (node: number, start: number) => boolean {
+  return (node, start) => rig.machines[node - 1]?.runs(start) === true
+}
+
+/** What has not settled; undefined: everything has. */
+export function unsettled(world: WorkloadWorld): string | undefined {
+  const image = world.invariants.image!
+  const { nodes } = world.rig
+  const down = nodes.find(({ isUp }) => !isUp)
+  if (down !== undefined) return `node ${down.id} is not up`
+  const members = sorted([[...image.members.keys()]])
+  if (!isSame(members, [nodes.map(({ id }) => id)])) return `the members are ${textOfSets(members)}`
+  const [moving] = image.reassignments.keys()
+  if (moving !== undefined) return `${moving} is being reassigned`
+  if (image.metadataGroup?.reassignment !== undefined) return 'the metadata voters are changing'
+  const recorded = recordedVoters(image)
+  for (const { id, replicas } of world.invariants.replicas(isAlive(world))) {
+    const voters = recorded.get(id)
+    const holders = id === METADATA_LOG_ID ? members : voters
+    const text = holders && unsettledGroup(replicas, holders, voters)
+    if (text !== undefined) return `${id}: ${text}`
+  }
+  return undefined
+}
+
+/** The metadata group is missing while its founders vote. */
+function recordedVoters(image: MetadataImage): Map<LogId, Sets> {
+  const recorded = new Map<LogId, Sets>()
+  for (const { id, partitions } of image.topics.values()) {
+    for (const partition of partitions) {
+      const voters = nodeIdsOf(membershipOf(partition).voters)
+      recorded.set(asLogId(`${id}-${partition.index}`), sorted([voters]))
+    }
+  }
+  const voters = image.metadataGroup?.voters
+  if (voters !== undefined) recorded.set(METADATA_LOG_ID, sorted([nodeIdsOf(voters)]))
+  return recorded
+}
+
+function unsettledGroup(replicas: Replicas, holders: Sets, voters: Sets | undefined): string | undefined {
+  const open = sorted([replicas.map(({ node }) => node)])
+  if (!isSame(open, holders)) return `it is open on ${textOfSets(open)}, not on ${textOfSets(holders)}`
+  const leader = replicas.find(({ group }) => group.raft.established)?.group.raft
+  if (leader === undefined) return 'it has no leader'
+  const sets = sorted(leader.voters.sets)
+  if (voters !== undefined && !isSame(sets, voters)) {
+    return `its voters are ${textOfSets(sets)}, and the metadata records ${textOfSets(voters)}`
+  }
+  for (const { node, group } of replicas) {
+    const { suspect, commit } = group.raft
+    if (suspect) return `node ${node} is suspect`
+    if (comparePositions(commit, leader.end) !== 0) {
+      return `node ${node} has the commit ${at(commit)}, and the leader ends at ${at(leader.end)}`
+    }
+  }
+  return undefined
+}
+
+/** Each machine is admitted once, under its own number. */
+export function checkMembers(world: WorkloadWorld): void {
+  const { image } = world.invariants
+  for (const { nodeId, raft } of image?.members.values() ?? []) {
+    const machine = world.rig.machines.find(({ id }) => asNodeId(id) === nodeId)
+    if (machine !== undefined && (raft?.startsWith(`${machine.host.name}:`) ?? true)) continue
+    world.report({ name: 'wrong-member', where: `node ${nodeId}`, text: `it was admitted at ${raft}` })
+  }
+}

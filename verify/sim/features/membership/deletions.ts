@@ -1,0 +1,39 @@
+// A replica is deleted only on proof (law R7): a committed epoch without it, which the controller has recorded and its log has not passed.
+
+import type { LogId } from '../../../../src/base/brand.ts'
+import { groupOf } from '../../../../src/controller/reassignment/groups.ts'
+import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
+import { at } from '../../invariants/raft.ts'
+import { replace } from '../../world/replace.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import type { QuorumWatch } from './quorum-watch.ts'
+import { isMember } from './voter-history.ts'
+
+/** No topic is deleted in this simulation, so every deletion needs the proof. Returns what ends the watch. */
+export function watchDeletions(world: WorkloadWorld, watch: QuorumWatch): (() => void)[] {
+  const check = (node: number, id: LogId): void => {
+    const { invariants } = world
+    const end = watch.endOf(id, node)
+    const recorded = groupOf(invariants.image!, id)?.epoch ?? -1
+    const committed = [...(watch.historyOf(id)?.lineage(invariants.commitOf(id).epoch) ?? [])]
+    const isProven = committed.some(
+      ({ sets, start: { epoch } }) =>
+        sets.length === 1 && !isMember(sets, node) && end.epoch <= epoch && epoch <= recorded,
+    )
+    world.count('deleted replicas')
+    world.reach('replica deleted', node)
+    if (isProven) return
+    const text = `its log ends at ${at(end)}, and the controller has recorded epoch ${recorded}`
+    world.report({ name: 'deleted-too-early', where: `${id} on node ${node}`, text })
+  }
+  return [
+    replace(RaftLogHost.prototype, 'remove', (self, original, [id, epoch]) => {
+      check(self.nodeId, id)
+      return original(id, epoch)
+    }),
+    replace(RaftLogHost.prototype, 'drop', (self, original, [id]) => {
+      check(self.nodeId, id)
+      return original(id)
+    }),
+  ]
+}

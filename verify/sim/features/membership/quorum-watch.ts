@@ -1,0 +1,273 @@
+// The invariants of voter changes (law R7), checked at every step and message of every replica.
+
+import type { LogId } from '../../../../src/base/brand.ts'
+import { comparePositions, type Position } from '../../../../src/base/position.ts'
+import type { VoterSet } from '../../../../src/base/voter-set.ts'
+import type { ObservedGroup } from '../../../../src/replication/observer.ts'
+import { RELEASE_0_2 } from '../../../released/releases.ts'
+import { at, type Message, NOTHING, type ReplicaWatch } from '../../invariants/raft.ts'
+import type { ProblemName } from '../../world/problems.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import type { MoveStep } from './plan.ts'
+import { hasQuorum, isMember, isSame, sorted, textOfSets, VoterHistory } from './voter-history.ts'
+
+/** One node's replica of one group. What it has promised outlives its process and its deletion. */
+interface ReplicaFacts {
+  readonly node: number
+  group: ObservedGroup
+  voters: VoterSet | undefined
+  end: Position
+  commit: Position
+  /** The highest committed position that it has held durably as a voter. */
+  held: Position
+  /** The highest log start that it has acknowledged. */
+  logStart: number
+  /** Its last acknowledgement in each term. */
+  readonly acks: Map<number, { readonly durable: Position; readonly round: number }>
+  /** For whom it voted in each term. */
+  readonly votes: Map<number, number>
+}
+
+interface GroupFacts {
+  readonly history: VoterHistory
+  readonly replicas: Map<number, ReplicaFacts>
+}
+
+export type StepListener = (step: MoveStep, node: number, group: LogId) => void
+
+const isBefore = (a: Position, b: Position): boolean => comparePositions(a, b) < 0
+
+export class QuorumWatch implements ReplicaWatch {
+  readonly #world: WorkloadWorld
+  readonly #groups = new Map<LogId, GroupFacts>()
+  readonly listeners: StepListener[] = []
+
+  constructor(world: WorkloadWorld) {
+    this.#world = world
+  }
+
+  historyOf(id: LogId): VoterHistory | undefined {
+    return this.#groups.get(id)?.history
+  }
+
+  /** Of a node's latest replica. */
+  endOf(id: LogId, node: number): Position {
+    return this.#groups.get(id)?.replicas.get(node)?.end ?? NOTHING
+  }
+
+  /** The leader of `epoch` has confirmed a DeleteRecords. Without a majority of each set, the records could come back. */
+  logStartConfirmed(group: ObservedGroup, epoch: number, offset: number): void {
+    const facts = this.#groups.get(group.id)
+    const leader = [...(facts?.replicas.values() ?? [])].find((one) => one.group === group)
+    if (facts?.history.hasChanged !== true || leader === undefined) return
+    const sets = facts.history.setsOf(epoch)
+    const has = (id: number): boolean => id === leader.node || (facts.replicas.get(id)?.logStart ?? 0) >= offset
+    this.#world.count('trims after a voter change')
+    if (hasQuorum(sets, has)) return
+    const text = `confirms the log start ${offset} without a quorum of ${textOfSets(sets)}`
+    this.#fail('no-quorum', leader, text)
+  }
+
+  stepped(node: number, group: ObservedGroup): void {
+    const { raft } = group
+    // The released build.
+    if (!(raft.voters as Partial<VoterSet> | undefined)?.sets) return
+    const facts = this.#factsOf(group)
+    const replica = this.#replicaOf(facts, node, group)
+    if (raft.role === 'leader' && !facts.history.epochs.has(raft.term)) this.#elected(facts, replica)
+    if (raft.voters !== replica.voters || raft.end.epoch !== replica.end.epoch) {
+      this.#checkVoters(facts, replica)
+    }
+    if (isBefore(replica.end, raft.end) && raft.role !== 'leader') this.#received(facts, replica)
+    if (raft.role === 'leader' && isBefore(replica.commit, raft.commit)) this.#committed(facts, replica)
+    if (this.#isRecorded(facts.history)) this.#checkFloor(facts, replica)
+    replica.end = raft.end
+    replica.commit = raft.commit
+    replica.voters = raft.voters
+  }
+
+  sent(node: number, group: ObservedGroup, to: number, message: Message): void {
+    const facts = this.#groups.get(group.id)
+    const replica = facts?.replicas.get(node)
+    if (facts === undefined || replica?.group !== group) return
+    if (message.kind === 'ack') {
+      const before = replica.acks.get(message.term)?.durable ?? NOTHING
+      const isNews = !message.suspect && isBefore(before, message.durable)
+      replica.acks.set(message.term, { durable: isNews ? message.durable : before, round: message.round })
+      replica.logStart = Math.max(replica.logStart, message.logStart)
+    } else if (message.kind === 'vote-grant') {
+      replica.votes.set(message.term, to)
+    } else if (message.kind === 'vote' || message.kind === 'pre-vote') {
+      this.#checkCandidate(facts, replica, message.end)
+    } else if (message.kind === 'clear') {
+      this.#checkHealing(facts, replica, to, message.round)
+    }
+  }
+
+  /** Version 0.2.0 stores no floors, and its votes and acknowledgements are not recorded. It is gone before any voters change. */
+  #isRecorded({ hasChanged }: VoterHistory): boolean {
+    return hasChanged || this.#world.plan.release !== RELEASE_0_2
+  }
+
+  #factsOf(group: ObservedGroup): GroupFacts {
+    let facts = this.#groups.get(group.id)
+    if (facts === undefined) {
+      const history = new VoterHistory(group.id, sorted(group.raft.voters.sets))
+      facts = { history, replicas: new Map() }
+      this.#groups.set(group.id, facts)
+    }
+    return facts
+  }
+
+  #replicaOf({ history, replicas }: GroupFacts, node: number, group: ObservedGroup): ReplicaFacts {
+    const before = replicas.get(node)
+    if (before?.group === group) return before
+    const { end, commit, voters } = group.raft
+    const replica: ReplicaFacts = {
+      held: NOTHING,
+      logStart: 0,
+      acks: new Map(),
+      votes: new Map(),
+      ...before,
+      node,
+      group,
+      end,
+      commit,
+      voters: undefined,
+    }
+    replicas.set(node, replica)
+    if (end.offset === 0 && (history.hasChanged || !isMember(voters.sets, node))) {
+      this.#reach('learner created', replica)
+    }
+    return replica
+  }
+
+  /** The winner needs a majority of each set of its last configuration, and may begin only certain successors of that. */
+  #elected(facts: GroupFacts, leader: ReplicaFacts): void {
+    const { history, replicas } = facts
+    const { node, end: parent } = leader
+    const { term, voters, end: start } = leader.group.raft
+    const [before, sets] = [history.setsOf(parent.epoch), sorted(voters.sets)]
+    const voted = (id: number): boolean => id === node || replicas.get(id)?.votes.get(term) === node
+    if (this.#isRecorded(history) && !hasQuorum(before, voted)) {
+      this.#fail('no-quorum', leader, `won term ${term} without a quorum of ${textOfSets(before)}`)
+    }
+    const obstacle = this.#obstacleOf(history, leader, sets)
+    if (obstacle !== undefined) {
+      const change = `from ${textOfSets(before)} to ${textOfSets(sets)}`
+      this.#fail('illegal-change', leader, `began epoch ${term}, ${change}: ${obstacle}`)
+    }
+    history.begin(term, { sets, parent, start })
+    if (before.length > 1 && sets.length > 1) this.#world.count('repeated joint epochs')
+    if (isSame(before, sets)) return
+    this.#world.note(`${history.id}: node ${node} begins epoch ${term} with ${textOfSets(sets)}`)
+    this.#reach(sets.length > 1 ? 'joint epoch begun' : 'final epoch begun', leader)
+  }
+
+  #obstacleOf(history: VoterHistory, leader: ReplicaFacts, sets: VoterHistory['initial']): string | undefined {
+    const { node, end: parent } = leader
+    const before = history.setsOf(parent.epoch)
+    const commit = this.#world.invariants.commitOf(history.id)
+    if (!isMember(sets, node)) return 'it is no voter'
+    if (isSame(before, sets)) return undefined
+    if (before.length === 1) {
+      if (sets.length === 1 || !isSame(before, sets.slice(0, 1))) return 'no joint epoch leads there'
+      return isBefore(commit, parent) ? `${at(parent)} is not committed` : undefined
+    }
+    if (!isSame(before.slice(1), sets)) return 'only the incoming set may follow a joint epoch'
+    for (const epoch of history.lineage(parent.epoch)) {
+      if (!isSame(epoch.sets, before)) break
+      if (!isBefore(commit, epoch.start)) return undefined
+    }
+    return 'the joint epoch is not committed'
+  }
+
+  #checkVoters({ history }: GroupFacts, replica: ReplicaFacts): void {
+    const { end, voters } = replica.group.raft
+    const [own, wanted] = [sorted(voters.sets), history.setsOf(end.epoch)]
+    if (isSame(own, wanted)) return
+    const text = `ends at ${at(end)} with the voters ${textOfSets(own)}, not ${textOfSets(wanted)}`
+    this.#fail('wrong-voters', replica, text)
+  }
+
+  #received({ history }: GroupFacts, replica: ReplicaFacts): void {
+    const { term, end } = replica.group.raft
+    const [before, sets] = [history.setsOf(replica.end.epoch), history.setsOf(end.epoch)]
+    if (isMember(history.setsOf(term), replica.node)) {
+      if (isSame(before, sets) || end.epoch !== term) return
+      return this.#reach(sets.length > 1 ? 'joint epoch accepted' : 'final epoch accepted', replica)
+    }
+    const commit = this.#world.invariants.commitOf(history.id)
+    if (isBefore(commit, end)) {
+      this.#fail('learner-ahead', replica, `holds ${at(end)}, and ${at(commit)} is committed`)
+    } else if (!isBefore(end, commit)) {
+      this.#reach('learner caught up', replica)
+    }
+  }
+
+  #committed({ history, replicas }: GroupFacts, leader: ReplicaFacts): void {
+    const { raft, stored } = leader.group
+    const { term, commit } = raft
+    if (commit.epoch !== term) return
+    const sets = history.setsOf(term)
+    const durableOn = (id: number): Position =>
+      id === leader.node ? stored.durable : (replicas.get(id)?.acks.get(term)?.durable ?? NOTHING)
+    if (this.#isRecorded(history) && !hasQuorum(sets, (id) => !isBefore(durableOn(id), commit))) {
+      this.#fail('no-quorum', leader, `commits ${at(commit)} without a quorum of ${textOfSets(sets)}`)
+    }
+    if (isSame(history.setsOf(leader.commit.epoch), sets) || !history.hasChanged) return
+    if (sets.length === 1) this.#world.count('voter changes')
+    this.#reach(sets.length > 1 ? 'joint epoch committed' : 'final epoch committed', leader)
+  }
+
+  /** A replica that lost its log to a reset, a deletion or damage must not help to elect a log without what it had held. */
+  #checkFloor({ history }: GroupFacts, replica: ReplicaFacts): void {
+    const { raft, stored } = replica.group
+    if (raft.suspect) {
+      replica.held = NOTHING
+      return
+    }
+    const { held } = replica
+    if (isBefore(raft.end, held) && isBefore(raft.floor ?? NOTHING, held)) {
+      const floor = raft.floor === undefined ? 'no floor' : `the floor ${at(raft.floor)}`
+      this.#fail('floor-lost', replica, `held ${at(held)}, and ends at ${at(raft.end)} with ${floor}`)
+    }
+    if (isBefore(raft.end, held) && !isBefore(replica.end, held)) {
+      this.#world.count('log resets below a held commit')
+    }
+    const holds = isBefore(stored.durable, raft.commit) ? held : raft.commit
+    if (isBefore(held, holds) && isMember(history.setsOf(holds.epoch), replica.node)) {
+      replica.held = holds
+    }
+  }
+
+  #checkCandidate({ history }: GroupFacts, replica: ReplicaFacts, end: Position): void {
+    const sets = history.setsOf(end.epoch)
+    if (!isMember(sets, replica.node)) {
+      this.#fail('learner-campaigned', replica, `campaigns under the voters ${textOfSets(sets)}`)
+    } else if (isBefore(end, replica.held)) {
+      this.#fail('floor-lost', replica, `held ${at(replica.held)}, and campaigns at ${at(end)}`)
+    }
+  }
+
+  #checkHealing(facts: GroupFacts, leader: ReplicaFacts, suspect: number, round: number): void {
+    const { term } = leader.group.raft
+    const sets = facts.history.setsOf(term)
+    const unseen = [...new Set(sets.flat())].filter((id) => {
+      const seenIn = facts.replicas.get(id)?.acks.get(term)?.round ?? -1
+      return id !== leader.node && id !== suspect && seenIn < round
+    })
+    if (facts.history.hasChanged) this.#world.count('healings after a voter change')
+    if (unseen.length === 0) return
+    const text = `heals node ${suspect} under ${textOfSets(sets)} without node ${unseen.join(', ')}`
+    this.#fail('healed-too-early', leader, text)
+  }
+
+  #reach(step: MoveStep, { node, group }: ReplicaFacts): void {
+    for (const listener of this.listeners) listener(step, node, group.id)
+  }
+
+  #fail(name: ProblemName, { node, group }: ReplicaFacts, text: string): void {
+    this.#world.report({ name, where: `${group.id} on node ${node}`, text })
+  }
+}

@@ -1,0 +1,96 @@
+// The operator's part in each scenario. Changes of members go on after the faults have ended, and must then finish.
+
+import { asNodeId } from '../../../../src/base/brand.ts'
+import { killNewReplica } from './new-replica-dies.ts'
+import type { Operator } from './operator.ts'
+import type { Scenario } from './plan.ts'
+import type { QuorumWatch } from './quorum-watch.ts'
+
+/** While damage or a permanent death may strike, fewer replicas could lose data or wait for ever. */
+const SAFE_FACTOR = 3
+
+export const SCENARIO_PLAYS: Readonly<Record<Scenario, (operator: Operator, watch: QuorumWatch) => Promise<unknown>>> =
+  {
+    reassign: (operator) => keepMoving(operator, 1, 150),
+    grow: (operator) => Promise.all([grow(operator), keepMoving(operator, 1)]),
+    replace: (operator) => Promise.all([replace(operator), keepMoving(operator, 1, 800, 3)]),
+    'remove-dead': (operator) => Promise.all([removeDead(operator), keepMoving(operator, SAFE_FACTOR, 800, 3)]),
+    away,
+    damage: (operator) => Promise.all([joinLater(operator), keepMoving(operator, SAFE_FACTOR, 200)]),
+    balance,
+    'new-replica-dies': killNewReplica,
+  }
+
+async function keepMoving(operator: Operator, factorMin: number, pauseMs = 400, factorMax = 4) {
+  const { world, chance } = operator
+  while (world.isFaulty) {
+    await operator.moveSomething(factorMin, factorMax)
+    await world.sleep(chance.between(1, chance.pick([20, 2 * pauseMs, 2 * pauseMs])))
+  }
+}
+
+async function joinLater(operator: Operator): Promise<void> {
+  await operator.world.sleep(operator.chance.pick([0, 0, 800, 1_600]))
+  await operator.join()
+}
+
+async function grow(operator: Operator): Promise<void> {
+  const { world, chance } = operator
+  const first = world.rig.machines[0]!
+  await world.sleep(chance.between(0, 500))
+  first.hasRaftPort = true
+  if (first.isUp) first.restart()
+  else first.kill()
+  await operator.join()
+  await operator.join()
+  await operator.until('three metadata voters', () => operator.image.metadataGroup?.voters.length === 3)
+  world.count('single nodes grown to three')
+}
+
+async function replace(operator: Operator): Promise<void> {
+  const { world, chance } = operator
+  await operator.join()
+  const { nodes } = world.rig
+  if (chance.chance(0.3)) await operator.failMount(chance.pick(nodes))
+  const controllerId = nodes.find(({ isUp }) => isUp)?.metadata?.controllerId
+  const controller = nodes.find(({ id }) => asNodeId(id) === controllerId)
+  const node = controller !== undefined && chance.chance(0.5) ? controller : chance.pick(nodes)
+  await operator.remove(node)
+  if (node === controller) world.count('removed controllers')
+}
+
+async function removeDead(operator: Operator): Promise<void> {
+  const { world, chance } = operator
+  const diesFirst = chance.chance(0.3)
+  if (!diesFirst) await operator.join()
+  await world.sleep(chance.between(0, 600))
+  const node = chance.pick(world.rig.nodes)
+  world.note(`node ${node.id} dies for good`)
+  node.retire()
+  if (diesFirst) await operator.join()
+  await operator.remove(node)
+}
+
+async function balance(operator: Operator): Promise<void> {
+  const { id } = await operator.join()
+  await operator.until(`the balancer to give node ${id} a replica`, () =>
+    operator.places().some((place) => operator.targetOf(place).includes(id)),
+  )
+  operator.world.count('balanced clusters')
+}
+
+/** The node that was away knows none of the remaining members when it returns. */
+async function away(operator: Operator): Promise<void> {
+  const { world, chance } = operator
+  const founders = world.rig.nodes
+  const absent = chance.pick(founders)
+  world.note(`node ${absent.id} is away`)
+  absent.service = 'away'
+  absent.kill()
+  for (let joined = 0; joined < world.plan.spares!; joined++) await operator.join()
+  for (const node of founders) if (node !== absent) await operator.remove(node)
+  world.note(`node ${absent.id} returns`)
+  absent.service = 'in'
+  await operator.until(`the return of node ${absent.id}`, () => absent.isUp)
+  world.count('returns to unknown members')
+}

@@ -1,0 +1,52 @@
+// The simulation's own record of each group's configurations, by epoch. It counts majorities without the product's `VoterSet`, in which
+// bugs are planted.
+
+import type { LogId } from '../../../../src/base/brand.ts'
+import type { Position } from '../../../../src/base/position.ts'
+
+/** One sorted set of node ids, or the outgoing and the incoming set of a joint epoch. */
+export type Sets = readonly (readonly number[])[]
+
+export interface EpochFacts {
+  readonly sets: Sets
+  /** The end of its leader's log before the epoch start. */
+  readonly parent: Position
+  readonly start: Position
+}
+
+export const textOfSets = (sets: Sets): string => sets.map((set) => set.join(',')).join(' -> ')
+export const sorted = (sets: Sets): Sets => sets.map((set) => set.toSorted((a, b) => a - b))
+export const isSame = (a: Sets, b: Sets): boolean => textOfSets(a) === textOfSets(b)
+export const isMember = (sets: Sets, node: number): boolean => sets.some((set) => set.includes(node))
+export const hasQuorum = (sets: Sets, counts: (node: number) => boolean): boolean =>
+  sets.every((set) => 2 * set.filter(counts).length > set.length)
+
+export class VoterHistory {
+  readonly id: LogId
+  readonly initial: Sets
+  readonly epochs = new Map<number, EpochFacts>()
+  /** Whether any epoch had other voters than the initial ones. */
+  hasChanged = false
+
+  constructor(id: LogId, initial: Sets) {
+    this.id = id
+    this.initial = initial
+  }
+
+  /** Epochs that the released build began are not recorded; they have the initial voters, as the empty log has. */
+  setsOf(epoch: number): Sets {
+    return this.epochs.get(epoch)?.sets ?? this.initial
+  }
+
+  begin(epoch: number, facts: EpochFacts): void {
+    this.epochs.set(epoch, facts)
+    this.hasChanged ||= !isSame(facts.sets, this.initial)
+  }
+
+  /** The recorded epochs of a log that ends in this one, the last first. */
+  *lineage(epoch: number): Iterable<EpochFacts> {
+    for (let at = this.epochs.get(epoch); at !== undefined; at = this.epochs.get(at.parent.epoch)) {
+      yield at
+    }
+  }
+}

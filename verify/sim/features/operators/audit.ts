@@ -1,0 +1,108 @@
+// The first invariant: a consumer can read every acknowledged record, unchanged, until retention or a trim may delete it.
+
+import { KafkaError, throwIfError } from '../../../../src/client/client-error.ts'
+import type { Cluster } from '../../../../src/client/cluster.ts'
+import { FetchSession, placeKey } from '../../../../src/client/consumer/fetch-session.ts'
+import { findOffsets } from '../../../../src/client/partition-offsets.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
+import { batchesIn, nextOffsetAt } from '../../../../src/records/batch-header.ts'
+import { recordsOf } from '../../../../src/records/read.ts'
+import { describeMissing } from './ledger.ts'
+import type { Site, SiteTopic } from './site.ts'
+import { describeOutcome, type OperatorWorld, type Outcome } from './deployment.ts'
+
+const decoder = new TextDecoder()
+const LIMITS = { fetchWaitMs: 500, fetchBytesMin: 1, fetchBytesMax: 1e6, partitionBytesMax: 1e6 }
+/** A read fails after so many fetches in a row without a record. */
+const EMPTY_FETCHES_MAX = 4
+/** After the last fault, a partition must be readable within this time. */
+const READABLE_WITHIN_MS = 30_000
+
+/** Audits random partitions until the seed is over. A read may fail, since there are faults; one that succeeds must be complete. */
+export async function auditContinuously(world: OperatorWorld): Promise<void> {
+  const chance = world.simulation.chance.split('audit')
+  while (world.phase !== 'over') {
+    await world.sleep(chance.between(1_000, 3_000))
+    const topics = world.liveSites.flatMap((site) => site.openTopics.map((topic) => ({ site, topic })))
+    if (topics.length === 0) continue
+    const { site, topic } = chance.pick(topics)
+    await audit(world, site, topic, chance.below(topic.partitions))
+  }
+}
+
+/** Every partition of every live cluster must be readable to its end. */
+export async function auditEverything(world: OperatorWorld): Promise<void> {
+  const insist = async (site: Site, topic: SiteTopic, partition: number): Promise<void> => {
+    const deadlineMs = world.nowMs + READABLE_WITHIN_MS
+    for (;;) {
+      const outcome = await audit(world, site, topic, partition)
+      if (outcome.kind === 'done') return
+      if (world.nowMs > deadlineMs) {
+        const where = `${site.name} ${topic.name}-${partition}`
+        return world.report({ name: 'not-read', where, text: describeOutcome(outcome) })
+      }
+      await world.sleep(500)
+    }
+  }
+  await Promise.all(
+    world.liveSites.flatMap((site) =>
+      site.openTopics.flatMap((topic) =>
+        Array.from({ length: topic.partitions }, (_, partition) => insist(site, topic, partition)),
+      ),
+    ),
+  )
+}
+
+/** A fenced cluster loses nothing, but its disks fill up. */
+export async function auditFences(world: OperatorWorld): Promise<void> {
+  for (const site of world.liveSites) {
+    await world.until(() => site.isServing)
+    const { fence } = await site.cluster.node(1).tiers!.check(false)
+    if (fence.state !== 'fenced') continue
+    world.report({ name: 'wrongly-fenced', where: site.name, text: fence.reason })
+  }
+}
+
+function audit(
+  world: OperatorWorld,
+  site: Site,
+  { name, ledger }: SiteTopic,
+  partition: number,
+): Promise<Outcome<void>> {
+  return world.command('consumer', site, async (client) => {
+    const upToMs = world.nowMs
+    const values = await readPartition(client, name, partition)
+    // Its successor at the same addresses may have answered.
+    if (site.endedMs !== undefined) return
+    const missing = ledger.missing(partition, values, { upToMs, atMs: world.nowMs })
+    if (missing.length === 0) return
+    const where = `${site.name} ${name}-${partition}`
+    world.report({ name: 'record-lost', where, text: describeMissing(missing) })
+  }).outcome
+}
+
+/** The values from the log start offset to the high watermark, by offset. Throws KafkaError, RequestError. */
+async function readPartition(client: Cluster, topic: string, partition: number): Promise<Map<number, string>> {
+  const [last] = await findOffsets(client, [{ topic, partition, at: 'end' }])
+  const [first] = await findOffsets(client, [{ topic, partition, at: 'beginning' }])
+  const { topicId } = client.topic(topic)!
+  const { node } = client.leaderOf(topic, partition)!
+  const values = new Map<number, string>()
+  for (let offset = first!.offset, empty = 0; offset < last!.offset; empty++) {
+    const doing = `fetch ${topic}-${partition} at ${offset}`
+    if (empty === EMPTY_FETCHES_MAX) throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, doing)
+    const place = { topicId, partition, offset, lastEpoch: -1, leaderEpoch: -1 }
+    const session = new FetchSession(client, { node, lane: 'main' })
+    const answer = await session.fetch(new Map([[placeKey(place), place]]), LIMITS)
+    const { bytes = new Uint8Array(0), errorCode = 0 } = answer.partitions[0] ?? {}
+    throwIfError(errorCode, doing)
+    for (const at of batchesIn(bytes)) {
+      for (const record of recordsOf(bytes, at)) {
+        values.set(record.offset, decoder.decode(record.value ?? undefined))
+      }
+      offset = nextOffsetAt(bytes, at)
+      empty = -1
+    }
+  }
+  return values
+}

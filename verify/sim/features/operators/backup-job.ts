@@ -1,0 +1,157 @@
+// The operator's backup job, which runs `chronik backup` again and again, and the second invariant: what a backup reported as complete
+// stays restorable.
+
+import { BackupRun } from '../../../../src/backup/backup-run.ts'
+import { factsOfBases } from '../../../../src/backup/bases.ts'
+import { OpenBackup } from '../../../../src/backup/open-backup.ts'
+import { MemoryStore } from '../../../../src/backup/testing/memory-store.ts'
+import { Metrics } from '../../../../src/base/metrics/registry.ts'
+import { placeKey } from '../../../../src/client/consumer/fetch-session.ts'
+import type { OutgoingHttp } from '../../../../src/env/outgoing-http.ts'
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import { metadataSourceOf, valuesIn } from '../../../../src/server/testing/backed-up.ts'
+import { describeMissing } from './ledger.ts'
+import type { Site } from './site.ts'
+import { type Command, describeOutcome, type OperatorWorld } from './deployment.ts'
+
+export const BACKUP_NAME = 'nightly'
+/** Of the backups in the bucket, which they share with tiered storage. */
+const PREFIX = 'copies/'
+
+export const backupStoreOptions = (world: OperatorWorld) => ({
+  prefix: PREFIX,
+  partBytes: world.plan.uploadPartBytes * 4,
+})
+
+export class BackupJob {
+  /** The cluster that answers at its addresses. */
+  site: Site
+  /** Runs that have ended, in whatever way. */
+  runs = 0
+  /** How the last one ended. */
+  last = 'none has ended'
+  readonly #world: OperatorWorld
+  readonly #primary: Site
+  readonly #chance: Prng
+  #running: { readonly command: Command<void>; readonly report: () => void } | undefined
+  #isStopped = false
+  #requestsUntilKill = Infinity
+  /** The backup has reported that it has everything that the primary cluster acknowledged before this time. */
+  #reportedMs = -1
+  #clusterId: string | undefined
+  /** The most complete copies of the primary cluster that the bucket has had at once. */
+  #copiesMax = 0
+
+  constructor(world: OperatorWorld, primary: Site) {
+    this.site = primary
+    this.#world = world
+    this.#primary = primary
+    this.#chance = world.simulation.chance.split('backup')
+  }
+
+  get reportedMs(): number {
+    return this.#reportedMs
+  }
+
+  async run(): Promise<void> {
+    while (!this.#isStopped) {
+      await this.#world.sleep(this.#chance.between(50, 500))
+      await this.#runOnce()
+      await this.audit()
+      this.runs += 1
+    }
+  }
+
+  kill(): void {
+    this.#running?.report()
+    this.#running?.command.kill()
+  }
+
+  /** The request is sent, and its response is never read. */
+  killAtRequest(count: number): void {
+    this.#requestsUntilKill = count
+  }
+
+  /** Kills the process, and starts no other. */
+  stop(): void {
+    this.#isStopped = true
+    this.kill()
+  }
+
+  async #runOnce(): Promise<void> {
+    if (this.#isStopped) return
+    const [world, chance, { site }] = [this.#world, this.#chance, this]
+    const { keep } = world.plan
+    const [isOnce, isNewBase] = [chance.chance(0.7), chance.chance(0.6)]
+    let backup: BackupRun | undefined
+    // What it prints when it ends, and shows as a metric while it runs.
+    const report = (): void => {
+      if (site !== this.#primary) return
+      this.#reportedMs = Math.max(this.#reportedMs, backup?.upToMs ?? -1)
+    }
+    const command = world.command('backup', site, (cluster, env) => {
+      const send: OutgoingHttp['send'] = (request) => {
+        if (--this.#requestsUntilKill === 0) env.timers.soon(() => this.kill())
+        return env.outgoingHttp.send(request)
+      }
+      const run = new BackupRun({
+        env,
+        cluster,
+        isNewBase,
+        keep,
+        name: BACKUP_NAME,
+        renewMs: Infinity,
+        store: world.store.storeOf({ ...env, outgoingHttp: { send } }, backupStoreOptions(world)),
+        metadata: metadataSourceOf(site.cluster),
+        metrics: new Metrics(),
+      })
+      backup = run
+      if (isOnce) return run.once()
+      env.timers.after(chance.between(3_500, 7_000), () => run.end())
+      return run.continuously()
+    })
+    this.#running = { command, report }
+    const outcome = await command.outcome
+    this.#running = undefined
+    if (outcome.kind === 'done') report()
+    this.last = describeOutcome(outcome)
+    const flags = `${isOnce ? ' --once' : ''}${isNewBase ? ' --new-base' : ''}`
+    world.note(`backup${flags} of ${site.name}, keeping ${keep ?? 'all'}: ${this.last}`)
+  }
+
+  /** Reads the bucket as it is now, without faults. */
+  async audit(): Promise<void> {
+    if (this.#reportedMs < 0) return
+    const store = new MemoryStore()
+    for (const [name, { bytes }] of this.#world.store.server.objects) {
+      if (name.startsWith(PREFIX)) store.objects.set(name.slice(PREFIX.length), bytes)
+    }
+    const text = await this.#faultOf(store).catch((error: unknown) => String(error))
+    if (text !== undefined) this.#world.report({ name: 'backup-lost', where: BACKUP_NAME, text })
+  }
+
+  async #faultOf(store: MemoryStore): Promise<string | undefined> {
+    const backup = await OpenBackup.open(store, { backup: BACKUP_NAME })
+    if (backup === undefined) return 'there is no complete backup'
+    this.#clusterId ??= backup.clusterId
+    const copies = (await factsOfBases(store)).filter(
+      ({ clusterId, upToMs }) => clusterId === this.#clusterId && upToMs !== null,
+    ).length
+    this.#copiesMax = Math.max(this.#copiesMax, copies)
+    const wanted = Math.min(this.#copiesMax, this.#world.plan.keep ?? Infinity)
+    if (copies < wanted) return `${copies} complete copies are left, and ${wanted} were to be kept`
+    if (backup.clusterId !== this.#clusterId) return 'a restore would take the copy of another cluster'
+    const [{ topics }, values] = [await backup.metadata(), await valuesIn(store, backup)]
+    const times = { upToMs: Math.max(this.#reportedMs, backup.upToMs), atMs: backup.atMs }
+    for (const { name, partitions, ledger } of this.#primary.topics.values()) {
+      const topicId = topics.get(name)?.id
+      if (topicId === undefined) return `topic ${name} is not in the backup`
+      for (let partition = 0; partition < partitions; partition++) {
+        const found = values.get(placeKey({ topicId, partition })) ?? new Map<number, string>()
+        const missing = ledger.missing(partition, found, times)
+        if (missing.length > 0) return `${name}-${partition}: ${describeMissing(missing)}`
+      }
+    }
+    return undefined
+  }
+}

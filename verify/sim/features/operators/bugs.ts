@@ -1,0 +1,128 @@
+// Planted bugs of the operator simulation. Version 0.2.0 had each of them. Where the product has several safeguards, all are removed.
+
+import { BaseRun } from '../../../../src/backup/base-run.ts'
+import { Pruner } from '../../../../src/backup/pruner.ts'
+import { producerIdFloor, RETIRED_PRODUCER_IDS_FROM } from '../../../../src/base/producer-id-leap.ts'
+import { Controller } from '../../../../src/controller/controller.ts'
+import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
+import { S3Client } from '../../../../src/objects/s3-client.ts'
+import { S3Store } from '../../../../src/objects/s3-store.ts'
+import { Partition } from '../../../../src/partition/partition.ts'
+import * as header from '../../../../src/records/batch-header.ts'
+import { setProducer } from '../../../../src/records/rewrite.ts'
+import { EffectiveConfigs } from '../../../../src/restore/effective-configs.ts'
+import { DeletionGuard } from '../../../../src/tiering/clean/deletion-guard.ts'
+import { BucketFence } from '../../../../src/tiering/fence/bucket-fence.ts'
+import { GuardedStore } from '../../../../src/tiering/guarded-store.ts'
+import { TierReader } from '../../../../src/tiering/read/tier-reader.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replace } from '../../world/replace.ts'
+
+type Undo = () => void
+
+export const OPERATOR_BUGS: readonly Bug[] = [
+  {
+    name: 'restored-producer-id-shared',
+    what: 'restored batches keep a producer id that a live producer of the target cluster also has',
+    mode: 'operators',
+    operatorNeeds: { scenario: 'migrate' },
+    plant: () => all(assignProducerIdsFromZero(), keepRestoredProducerIds()),
+  },
+  {
+    name: 'survivor-producer-id-shared',
+    what: 'a rebuilt cluster assigns the producer id of a producer that outlived the lost one',
+    mode: 'operators',
+    operatorNeeds: { scenario: 'rebuild' },
+    plant: assignProducerIdsFromZero,
+  },
+  {
+    name: 'restore-forgets-retention',
+    what: 'a restored topic that relied on the retention of the old nodes gets the default of the new ones',
+    mode: 'operators',
+    operatorNeeds: { scenario: 'rebuild' },
+    plant: () => replace(EffectiveConfigs.prototype, 'pinned', () => ({})),
+  },
+  {
+    name: 'empty-cluster-prunes-backup',
+    what: 'copies of a cluster that was rebuilt empty count towards --keep, so the real ones are deleted',
+    mode: 'operators',
+    operatorNeeds: { scenario: 'rebuild' },
+    plant: () =>
+      all(
+        // No cluster owns a backup of that name.
+        replace(BaseRun, 'open', (_self, original, [options, folder]) =>
+          original({ ...options, name: 'unused' }, folder),
+        ),
+        replace(Pruner.prototype, 'reasonToHold', () => Promise.resolve(undefined)),
+      ),
+  },
+  {
+    name: 'completion-200-trusted',
+    what: 'status 200 to CompleteMultipartUpload counts as success whatever its body, and the local segment is deleted',
+    mode: 'operators',
+    operatorNeeds: { step: 'failedCompletion' },
+    plant: () =>
+      all(
+        replace(S3Client.prototype, 'trySend', (_self, original, [request]) => {
+          const { result, ...unchecked } = request
+          return original(result === 'CompleteMultipartUploadResult' ? unchecked : request)
+        }),
+        replace(S3Store.prototype, 'put', (_self, original, args) =>
+          original(...args).catch(ignoring(/completed the multipart upload/)),
+        ),
+        replace(GuardedStore.prototype, 'put', (_self, original, args) =>
+          original(...args).catch(ignoring(/acknowledged the upload/)),
+        ),
+        replace(TierReader.prototype, 'verifiedUpTo', (_self, _original, [, to]) => Promise.resolve(to)),
+      ),
+  },
+  {
+    name: 'clone-not-fenced',
+    what: 'a copy of the data directories writes to and deletes from the bucket of the original',
+    mode: 'operators',
+    operatorNeeds: { scenario: 'steady', step: 'clone' },
+    plant: () =>
+      all(
+        replace(BucketFence.prototype, 'admit', () => Promise.resolve()),
+        replace(DeletionGuard.prototype, 'approve', (_self, _original, [names]) => Promise.resolve(names)),
+      ),
+  },
+]
+
+function all(...undos: readonly Undo[]): Undo {
+  return () => undos.toReversed().forEach((undo) => undo())
+}
+
+const ignoring =
+  (message: RegExp) =>
+  (error: unknown): void => {
+    if (!(error instanceof ObjectStoreError && message.test(error.message))) throw error
+  }
+
+function assignProducerIdsFromZero(): Undo {
+  return replace(Controller.prototype, 'allocateProducerIds', (self, original, args) => {
+    const isFloor = args[0]?.usedBelow === producerIdFloor(self.image.clusterId)
+    return isFloor ? original() : original(...args)
+  })
+}
+
+function keepRestoredProducerIds(): Undo {
+  return replace(Partition.prototype, 'restore', (self, original, args) => {
+    const logs = Object.getPrototypeOf(self.log) as Partition['log']
+    const undo = replace(logs, 'append', (_log, append, [batches, ...more]) => {
+      for (const at of header.batchesIn(batches)) {
+        const producerId = header.producerIdAt(batches, at) - RETIRED_PRODUCER_IDS_FROM
+        if (producerId < 0) continue
+        const producerEpoch = header.producerEpochAt(batches, at)
+        const baseSequence = header.baseSequenceAt(batches, at)
+        setProducer(batches, at, { producerId, producerEpoch, baseSequence })
+      }
+      return append(batches, ...more)
+    })
+    try {
+      return original(...args)
+    } finally {
+      undo()
+    }
+  })
+}

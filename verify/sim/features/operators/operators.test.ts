@@ -1,0 +1,23 @@
+// The operator simulation: a seed decides everything, and the plans cover every scenario.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Prng } from '../../../../src/env/sim/prng.ts'
+import { planOperators, SCENARIOS, STEP_NAMES } from './plan.ts'
+import { runOperatorSeed } from './feature.ts'
+
+test('a seed decides everything, and a healthy one finds nothing', async () => {
+  const options = { seed: 32, mode: 'operators' } as const
+  const [first, second] = [await runOperatorSeed(options), await runOperatorSeed(options)]
+  assert.deepEqual(first.problems, [])
+  assert.equal(first.traceHash, second.traceHash)
+  assert.ok(first.acknowledged > 50)
+  assert.ok(first.story.some((line) => /restore of .*: done$/.test(line)))
+})
+
+test('plans have every scenario and every step', () => {
+  const plans = Array.from({ length: 100 }, (_, i) => planOperators(new Prng(`plan ${i}`)))
+  assert.deepEqual(new Set(plans.map(({ scenario }) => scenario)), new Set(SCENARIOS))
+  const steps = plans.flatMap((plan) => plan.steps.map(({ name }) => name))
+  assert.deepEqual(new Set(steps), new Set(STEP_NAMES))
+})

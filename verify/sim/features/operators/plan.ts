@@ -1,0 +1,171 @@
+// Everything that a seed of the operator simulation decides in advance: the clusters, their topics, the scenario, and the timeline of
+// operator actions and faults.
+
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import type { TierPace } from '../../../../src/tiering/tier-pace.ts'
+import { planTiering, tieredConfigs, type TieringPlan } from '../../cluster/bucket.ts'
+import { planClosing, planStorage, type Plan } from '../../cluster/plan.ts'
+
+export const SCENARIOS = [
+  /** The primary cluster runs to the end. */
+  'steady',
+  /** All its disks are lost. It is rebuilt empty at the same addresses while the backup job goes on, and then restored. */
+  'rebuild',
+  /** Some of its topics are restored into a second cluster that has its own topic and live producers. */
+  'migrate',
+] as const
+export type Scenario = (typeof SCENARIOS)[number]
+
+const ACTIONS = [
+  /** DeleteRecords. */
+  'trim',
+  'set-retention',
+  /** Enables tiered storage, changes the local retention, or suspends uploads. */
+  'set-tiering',
+  /** A copy of all data directories runs against the same bucket, and its topics are trimmed or deleted. */
+  'clone',
+] as const
+
+const PROCESS_FAULTS = [
+  'kill-node',
+  'cut-node',
+  /** The power of all nodes of one cluster fails. */
+  'cut-cluster',
+  'kill-backup',
+  /** At one of its next requests to the store, such as in the middle of pruning. */
+  'kill-backup-at-request',
+] as const
+
+const BUCKET_FAULTS = [
+  'store-down',
+  'store-slow',
+  'store-busy',
+  'store-full',
+  'store-forbidden',
+  'store-unheard',
+  'store-cut',
+] as const
+
+/** Responses that look like a success and are none (`src/objects/testing/odd-answers.ts`). */
+const ODD_ANSWERS = ['failedCompletion', 'droppedWrite', 'shortBody', 'ignoredRange', 'bare404'] as const
+
+export const STEP_NAMES = [...ACTIONS, ...PROCESS_FAULTS, ...BUCKET_FAULTS, ...ODD_ANSWERS] as const
+export type StepName = (typeof STEP_NAMES)[number]
+
+export interface Step {
+  readonly index: number
+  readonly name: StepName
+  readonly atMs: number
+}
+
+export const isFault = ({ name }: Step): boolean => !ACTIONS.some((action) => action === name)
+
+export interface TopicPlan {
+  readonly name: string
+  readonly partitions: number
+  readonly configs: Readonly<Record<string, string>>
+  /** How far in the past the timestamps of its records are. */
+  readonly ageMs: number
+}
+
+export interface OperatorPlan {
+  readonly scenario: Scenario
+  readonly nodes: number
+  /** Of the cluster that is restored into. */
+  readonly targetNodes: number
+  readonly topics: readonly TopicPlan[]
+  readonly steps: readonly Step[]
+  /** `--keep` of the backup job. */
+  readonly keep: number | undefined
+  readonly storage: Plan['storage']
+  readonly tiering: TieringPlan
+  /** Larger objects are uploaded in parts. */
+  readonly uploadPartBytes: number
+  /** The store answers a range with status 200 and `Content-Range`, as rclone does. */
+  readonly rangesWith200: boolean
+  /** The power of every node fails before the last audit. */
+  readonly lastCut: boolean
+}
+
+/** What a seed must have, instead of drawing it: a planted bug may show only there. */
+export interface OperatorConditions {
+  readonly nodes?: number | undefined
+  readonly scenario?: Scenario
+  readonly step?: StepName
+}
+
+/** Steps are planned within this time. */
+export const TIMELINE_MS = 11_000
+/** No fault lasts longer. */
+export const FAULT_MS_MAX = 4_000
+/** When the primary cluster is lost, or the migration begins, provided that a backup is complete. */
+export const SCENARIO_AT_MS = 5_000
+/** Slower than in the cluster simulation: most of what a seed costs is requests to the store. */
+export const TIER_PACE: TierPace = {
+  lookMs: 500,
+  restMs: 1_000,
+  outageMs: 1_000,
+  deletionMs: 2_000,
+  startMs: 1_000,
+  cleanMs: 1_000,
+  orphansMs: 4_000,
+}
+const DAY_MS = 24 * 3_600_000
+
+export function planOperators(chance: Prng, conditions: OperatorConditions = {}): OperatorPlan {
+  const scenario = chance.pick<Scenario>(['steady', 'rebuild', 'rebuild', 'migrate'])
+  const drawn = chance.pick([1, 1, 3])
+  const tiering = planTiering(chance.split('tiering'))
+  return {
+    scenario: conditions.scenario ?? scenario,
+    nodes: conditions.nodes ?? drawn,
+    targetNodes: chance.pick([1, 1, 1, 3]),
+    topics: ['orders', 'payments'].map((name) => planTopic(chance.split(name), name)),
+    steps: planSteps(chance.split('steps'), conditions.step),
+    keep: chance.chance(0.25) ? undefined : chance.pick([1, 1, 2]),
+    storage: { ...planStorage(chance.split('storage')), ...planClosing(chance.split('closing')) },
+    // A large cache would hide from the audit that objects are gone.
+    tiering: { ...tiering, cacheBytes: chance.pick([0, 0, 16_384]), bounds: { ...tiering.bounds, pace: TIER_PACE } },
+    uploadPartBytes: chance.pick([3_000, 1_000_000]),
+    rangesWith200: chance.chance(0.25),
+    lastCut: chance.chance(0.5),
+  }
+}
+
+export function planTopic(chance: Prng, name: string): TopicPlan {
+  const retention = chance.pick([{}, {}, { 'retention.ms': '-1' }, drawRetention(chance)])
+  return {
+    name,
+    partitions: chance.pick([1, 1, 2]),
+    configs: { ...retention, ...(chance.chance(0.7) ? tieredConfigs(chance) : {}) },
+    // Older than the default retention of a node: only the primary cluster's own default keeps them.
+    ageMs: chance.chance(0.3) ? 30 * DAY_MS : 0,
+  }
+}
+
+/** Never below the local retention of `tieredConfigs`. */
+export function drawRetention(chance: Prng): Readonly<Record<string, string>> {
+  return chance.pick([
+    { 'retention.ms': String(chance.between(2_000, 8_000)), 'retention.bytes': '-1' },
+    { 'retention.ms': '-1', 'retention.bytes': String(chance.between(10_000, 40_000)) },
+    { 'retention.ms': '-1', 'retention.bytes': '-1' },
+  ])
+}
+
+/** Each group is absent from some seeds, so that no kind of step can hide what another one does. */
+function planSteps(chance: Prng, needed: StepName | undefined): Step[] {
+  const some = (names: readonly StepName[], most: number): StepName[] =>
+    Array.from({ length: chance.between(0, most) }, () => chance.pick(names))
+  const names: StepName[] = [
+    ...some(['trim', 'set-retention', 'set-tiering'], 4),
+    ...(chance.chance(0.3) ? (['clone'] as const) : []),
+    ...some(PROCESS_FAULTS, 5),
+    ...some(BUCKET_FAULTS, 3),
+    ...some([...ODD_ANSWERS, 'failedCompletion'], 3),
+  ]
+  if (needed !== undefined && !names.includes(needed)) names.push(needed)
+  return names
+    .map((name) => ({ name, atMs: chance.between(500, TIMELINE_MS - 1_000) }))
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .map((step, index) => ({ ...step, index }))
+}

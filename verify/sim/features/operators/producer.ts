@@ -1,0 +1,72 @@
+// An idempotent producer that lives through the whole seed and keeps its producer id, whatever happens to the cluster at its addresses.
+
+import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
+import { Producer } from '../../../../src/client/producer/producer.ts'
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import type { Site, SiteTopic } from './site.ts'
+import type { OperatorWorld } from './deployment.ts'
+
+const encoder = new TextEncoder()
+const OPTIONS = { lingerMs: 0, autoCreateTopics: false, requestTimeoutMs: 2_000, deliveryTimeoutMs: 20_000 }
+
+export class LiveProducer {
+  /** The cluster that answers at its addresses. */
+  site: Site
+  /** Resolves when the seed is over and every record is settled. */
+  readonly done: Promise<void>
+  readonly #world: OperatorWorld
+  readonly #name: string
+  readonly #chance: Prng
+  readonly #producer: Producer
+  /** The partitions in which a record is unsettled. One that is unavailable does not hold up the others. */
+  readonly #busy = new Set<string>()
+  #serial = 0
+
+  constructor(world: OperatorWorld, name: string, site: Site) {
+    this.site = site
+    this.#world = world
+    this.#name = name
+    this.#chance = world.simulation.chance.split(name)
+    const client = world.clientOf(site, world.simulation.host(name).boot())
+    this.#producer = new Producer(client, OPTIONS)
+    this.done = this.#run()
+  }
+
+  async #run(): Promise<void> {
+    const chance = this.#chance
+    while (this.#world.phase !== 'over') {
+      const topics = [...this.site.topics.values()]
+      if (topics.length > 0) {
+        const topic = chance.pick(topics)
+        void this.#send(topic, chance.below(topic.partitions))
+      }
+      await this.#world.sleep(chance.between(100, 400))
+    }
+    await this.#producer.close()
+  }
+
+  async #send({ name: topic, ageMs, ledger }: SiteTopic, partition: number): Promise<void> {
+    const place = `${topic}-${partition}`
+    if (this.#busy.has(place)) return
+    this.#busy.add(place)
+    const world = this.#world
+    const filler = String.fromCodePoint(this.#chance.between(97, 122))
+    const token = `${this.#name}/${this.#serial++}`
+    const value = `${token}\n`.padEnd(this.#chance.between(100, 2_000), filler)
+    const timestampMs = world.nowMs - ageMs
+    ledger.sent(partition, value.length, world.nowMs)
+    try {
+      const record = { topic, partition, timestampMs, key: null, value: encoder.encode(value) }
+      const { offset } = await this.#producer.send(record)
+      // A record that was sent to a cluster that is lost by now may be acknowledged by its successor.
+      const current = this.site.topics.get(topic)?.ledger ?? ledger
+      if (current !== ledger) current.sent(partition, value.length, world.nowMs)
+      current.acknowledged(partition, { value, timestampMs, offset, atMs: world.nowMs })
+      world.acknowledged += 1
+    } catch (error) {
+      if (!(error instanceof ProduceError)) throw error
+    } finally {
+      this.#busy.delete(place)
+    }
+  }
+}

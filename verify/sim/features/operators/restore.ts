@@ -1,0 +1,87 @@
+// The operator runs `chronik restore`, and starts it again after each kill or failure until it is complete.
+
+import { OpenBackup } from '../../../../src/backup/open-backup.ts'
+import { describeConfig } from '../../../../src/client/admin/configs.ts'
+import type { Cluster } from '../../../../src/client/cluster.ts'
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import { RESTORING } from '../../../../src/restore/chosen-topics.ts'
+import { RestoreRefused } from '../../../../src/restore/restore-plan.ts'
+import { RestoreRun } from '../../../../src/restore/restore-run.ts'
+import { BACKUP_NAME, backupStoreOptions } from './backup-job.ts'
+import { TopicLedger } from './ledger.ts'
+import type { Site } from './site.ts'
+import { type Command, describeOutcome, type OperatorWorld } from './deployment.ts'
+
+export interface Restore {
+  readonly source: Site
+  readonly target: Site
+  /** Undefined: everything. */
+  readonly topics: readonly string[] | undefined
+  /** What the backup had reported before the restore began. */
+  readonly reportedMs: number
+}
+
+export async function restore(world: OperatorWorld, wanted: Restore): Promise<void> {
+  const { source, target, topics, reportedMs } = wanted
+  const chance = world.simulation.chance.split('restore')
+  const names = topics ?? [...source.topics.keys()]
+  // Producers try to write to them from now on.
+  for (const name of names) {
+    const topic = source.topics.get(name)!
+    const ledger = new TopicLedger(topic.partitions)
+    target.topics.set(name, { ...topic, ledger, isRestoring: true })
+  }
+  /** The backup may grow between two attempts. */
+  const opened: OpenBackup[] = []
+  for (let isDone = false; !isDone;) {
+    const command = world.command('restore', target, async (cluster, env) => {
+      const store = world.store.storeOf(env, backupStoreOptions(world))
+      const backup = await OpenBackup.open(store, { backup: BACKUP_NAME })
+      if (backup === undefined) throw new Error('there is no complete backup')
+      opened.push(backup)
+      const run = new RestoreRun({ env, cluster, store, backup, topics, sealer: undefined })
+      try {
+        await run.run(await run.plan())
+      } catch (error) {
+        // An earlier attempt may have been killed after its last step.
+        const isRepeated = error instanceof RestoreRefused && opened.length > 1
+        if (!isRepeated || !(await areComplete(cluster, names))) throw error
+      }
+    })
+    if (world.phase === 'working') disturb(world, target, command, chance)
+    const outcome = await command.outcome
+    world.note(`restore of ${names.join(', ')} into ${target.name}: ${describeOutcome(outcome)}`)
+    isDone = outcome.kind === 'done'
+    if (!isDone) await world.sleep(chance.between(100, 1_000))
+  }
+  const upToMs = Math.max(reportedMs, Math.min(...opened.map((backup) => backup.upToMs)))
+  const atMs = Math.max(...opened.map((backup) => backup.atMs))
+  for (const name of names) {
+    const topic = target.topics.get(name)!
+    topic.ledger.inherit(source.topics.get(name)!.ledger, { upToMs, atMs })
+    topic.isRestoring = false
+  }
+}
+
+/** A restore of so little takes some tens of milliseconds, which the planned faults would rarely hit. */
+function disturb(world: OperatorWorld, target: Site, command: Command<void>, chance: Prng): void {
+  const soon = (strike: () => void): void =>
+    world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
+  if (chance.chance(0.5)) soon(() => command.kill())
+  // A block-level clone counts on knowing every fault in advance.
+  if (chance.chance(0.25) && !world.plan.steps.some(({ name }) => name === 'clone')) {
+    const [id, how] = [chance.pick(target.cluster.ids), chance.pick(['kill', 'cut'] as const)]
+    soon(() => {
+      world.note(`${how} node ${id} of ${target.name}`)
+      target.crash(id, how, 100)
+    })
+  }
+}
+
+async function areComplete(cluster: Cluster, names: readonly string[]): Promise<boolean> {
+  for (const name of names) {
+    const configs = await describeConfig(cluster, { type: 'topic', name })
+    if (configs.some((config) => config.name === RESTORING && config.value === 'true')) return false
+  }
+  return true
+}

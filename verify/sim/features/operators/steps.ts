@@ -1,0 +1,63 @@
+// Carries out the planned steps of a seed: operator actions and faults.
+
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import { STORE_FAULT_SETTINGS, sufferFor } from '../../faults/store-faults.ts'
+import { runClone, setRetention, setTiering, type Target, trim } from './actions.ts'
+import { FAULT_MS_MAX, type Step } from './plan.ts'
+import type { Cast } from './scenarios.ts'
+
+const ACTION_RUNS = { trim, 'set-retention': setRetention, 'set-tiering': setTiering, clone: runClone }
+
+/** Resolves when the step is over. What it draws does not depend on the other steps, so that they can be left out. */
+export async function takeStep(cast: Cast, step: Step): Promise<void> {
+  const { world, job } = cast
+  const { simulation, store } = world
+  const { name, index, atMs } = step
+  const chance = simulation.chance.split(`step ${index}`)
+  await world.sleep(atMs)
+  world.note(`step ${index}: ${name}`)
+  switch (name) {
+    case 'trim':
+    case 'set-retention':
+    case 'set-tiering':
+    case 'clone': {
+      const targets = world.liveSites.flatMap((site) =>
+        site.openTopics.map((topic): Target => ({ world, site, topic })),
+      )
+      if (targets.length > 0) await ACTION_RUNS[name](chance.pick(targets), chance)
+      return
+    }
+    case 'kill-node':
+    case 'cut-node':
+    case 'cut-cluster':
+      return crash(cast, name, chance)
+    case 'kill-backup':
+      return job.kill()
+    case 'kill-backup-at-request':
+      return job.killAtRequest(chance.between(1, 30))
+    case 'failedCompletion':
+    case 'droppedWrite':
+    case 'shortBody':
+    case 'ignoredRange':
+    case 'bare404': {
+      const faults = { [name]: chance.pick([0.2, 0.6, 1]) }
+      return sufferFor(simulation, store, faults, chance.between(500, FAULT_MS_MAX))
+    }
+    default: {
+      const durationMs = chance.between(200, 3_000)
+      sufferFor(simulation, store, STORE_FAULT_SETTINGS[name](chance), durationMs)
+      await world.sleep(durationMs)
+      // Most requests that got no answer fail now; the others wait for their timeout.
+      if (chance.chance(0.8)) simulation.network.heal()
+    }
+  }
+}
+
+function crash({ world }: Cast, name: 'kill-node' | 'cut-node' | 'cut-cluster', chance: Prng): void {
+  if (world.liveSites.length === 0) return
+  const site = chance.pick(world.liveSites)
+  const { ids } = site.cluster
+  for (const id of name === 'cut-cluster' ? ids : [chance.pick(ids)]) {
+    site.crash(id, name === 'kill-node' ? 'kill' : 'cut', chance.between(1, 1_500))
+  }
+}

@@ -1,0 +1,120 @@
+// Planted bugs of consumer groups and share groups, at least one for each invariant.
+
+import { PartitionShareSource } from '../../../../src/broker/share-source.ts'
+import { ConsumerGroup } from '../../../../src/groups/consumer/consumer-group.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
+import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowledge.ts'
+import { DeadLetterTopics } from '../../../../src/share/dead-letters/dead-letter-topics.ts'
+import { DeliveryWindow } from '../../../../src/share/delivery/delivery-window.ts'
+import { StateWriter } from '../../../../src/share/delivery/state-writer.ts'
+import { StableRecords } from '../../../../src/partition/transactions/stable-records.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replace, replaceGetter } from '../../world/replace.ts'
+
+const FAILOVERS = { faults: ['kill-leader', 'kill-leader', 'depose-leader'] } as const
+
+const OF_CONSUMERS: readonly Bug[] = [
+  {
+    name: 'assigned-before-revoked',
+    what: 'a partition is assigned to its next owner while the last one is still revoking it',
+    plant: () => replace(ConsumerGroup.prototype, 'ownerOf', () => undefined),
+  },
+  {
+    name: 'fenced-member-commits',
+    what: 'a member that was removed from a consumer group can still commit offsets',
+    nodes: 1,
+    plant: () => replace(ConsumerGroup.prototype, 'checkCommit', () => ErrorCode.NONE),
+  },
+  {
+    name: 'sessions-not-restarted',
+    what: 'a new coordinator starts no timers for the members that it inherits',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () => replace(ConsumerGroup.prototype, 'start', () => undefined),
+  },
+  {
+    name: 'new-partitions-unassigned',
+    what: 'a consumer group does not notice that its topic has grown',
+    plant: () =>
+      replaceGetter(Object.getPrototypeOf(ConsumerGroup.prototype) as ConsumerGroup, 'haveTopicsChanged', () => false),
+  },
+]
+
+const OF_QUEUES: readonly Bug[] = [
+  {
+    name: 'accept-not-durable',
+    what: 'an acknowledgement is confirmed before the share coordinator has stored it',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(StateWriter.prototype, 'flush', (_self, original) => {
+        void original()
+        return Promise.resolve(ErrorCode.NONE)
+      }),
+  },
+  {
+    name: 'deposed-share-leader-delivers',
+    what: 'R9: a share fetch acquires records without confirming the leadership',
+    nodes: 3,
+    needs: { faults: ['reset'] },
+    plant: () =>
+      replace(PartitionShareSource.prototype, 'confirmLeadership', (self, original) =>
+        self.leaderEpoch === undefined ? original() : Promise.resolve(ErrorCode.NONE),
+      ),
+  },
+  {
+    name: 'release-accepts',
+    what: 'one release in five counts as an acceptance',
+    plant: (chance) =>
+      replace(DeliveryWindow.prototype, 'acknowledge', (_self, original, [member, all, now]) => {
+        const changed = all.map((one) =>
+          one.type === AcknowledgeType.RELEASE && chance.chance(0.2) ? { ...one, type: AcknowledgeType.ACCEPT } : one,
+        )
+        return original(member, changed, now)
+      }),
+  },
+  {
+    name: 'dead-letter-lost',
+    what: 'a record is archived although one in three of the dead letters is not written',
+    plant: (chance) =>
+      replace(DeadLetterTopics.prototype, 'append', (_self, original, args) =>
+        chance.below(3) > 0 ? original(...args) : Promise.resolve({ errorCode: ErrorCode.NONE, errorMessage: null }),
+      ),
+  },
+  {
+    name: 'markers-never-finish',
+    what: 'the start offset of a share partition does not pass offsets without records',
+    plant: () => replace(DeliveryWindow.prototype, 'skip', () => undefined),
+  },
+  {
+    name: 'aborted-jobs-delivered',
+    what: 'a share group with read_committed delivers the records of aborted transactions',
+    plant: () => replace(StableRecords.prototype, 'abortedIn', () => []),
+  },
+  {
+    name: 'backoff-ignored',
+    what: 'a released record is available at once, whatever the back-off',
+    plant: () =>
+      replace(DeliveryWindow.prototype, 'acknowledge', (self, original, args) => {
+        self.rules = { ...self.rules, backoffMs: 0 }
+        return original(...args)
+      }),
+  },
+  {
+    name: 'delivery-limit-off-by-one',
+    what: 'a record is delivered once more than the limit allows',
+    plant: () =>
+      replace(DeliveryWindow.prototype, 'acknowledge', (self, original, args) => {
+        const { rules } = self
+        self.rules = { ...rules, deliveryLimit: rules.deliveryLimit + 1 }
+        const refusal = original(...args)
+        self.rules = rules
+        return refusal
+      }),
+  },
+]
+
+export const GROUP_BUGS: readonly Bug[] = [
+  ...OF_CONSUMERS.map((bug): Bug => ({ ...bug, mode: 'groups', group: 'consumer' })),
+  ...OF_QUEUES.map((bug): Bug => ({ ...bug, mode: 'groups', group: 'share' })),
+]

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { checkQueue, type Delivery, type Job, type QueueSettings, type Verdict } from './deliveries.ts'
+import { checkFetchedOffset, checkTenures } from '../consumers/ownership.ts'
+
+test('tenures conflict only while both are proven', () => {
+  const tenure = (fromMs: number, provenMs: number) => ({ member: 'm', partition: 0, fromMs, provenMs })
+  assert.deepEqual(checkTenures([tenure(0, 10), tenure(11, 20), tenure(5, -1)]), [])
+  assert.deepEqual(checkTenures([tenure(0, 10), { ...tenure(5, 20), partition: 1 }]), [])
+  assert.equal(checkTenures([tenure(0, 30), tenure(1, 2), tenure(20, 40)]).length, 2)
+})
+
+test('a fetched offset may be any that no confirmed commit has replaced', () => {
+  const commits = [
+    { partition: 0, offset: 1, sentMs: 0, confirmedMs: 5 },
+    { partition: 0, offset: 2, sentMs: 10 },
+    { partition: 0, offset: 3, sentMs: 20, confirmedMs: 25 },
+  ]
+  const isLost = (offset: number) => checkFetchedOffset(commits, { partition: 0, offset, sentMs: 30 }).length > 0
+  assert.deepEqual([-1, 1, 2, 3].map(isLost), [true, true, false, false])
+})
+
+function delivery(count: number, sentMs: number, verdict: Verdict): Delivery {
+  const acknowledgement = { verdict, sentMs: sentMs + 2, confirmedMs: sentMs + 3 }
+  const record = { token: 'job', partition: 0, offset: 0 }
+  return { ...record, count, member: 'm', sentMs, atMs: sentMs + 1, memory: '', acknowledgement }
+}
+
+function findings(
+  deliveries: Delivery[],
+  given: Partial<QueueSettings> & { isDead?: boolean; fate?: Job['fate']; lost?: number } = {},
+): string[] {
+  const { isDead = false, fate = 'commit', lost = 0 } = given
+  const settings = {
+    isReadCommitted: true,
+    isCompacted: false,
+    deliveryLimit: 2,
+    backoffMs: 50,
+    hasDeadLetters: true,
+    ...given,
+  }
+  const jobs = [{ token: 'job', key: 'k', partition: 0, offset: 0, fate }]
+  const deadLetters = new Set(isDead ? ['job'] : [])
+  const history = { settings, jobs, deliveries, deadLetters, lostFetches: [lost], trimmedBelow: [0] }
+  return checkQueue(history, true).map(({ name }) => name)
+}
+
+test('a record ends accepted, dead-lettered, or archived for a reason', () => {
+  const failed = [delivery(1, 0, 'release'), delivery(2, 60, 'release')]
+  assert.deepEqual(findings([delivery(1, 0, 'release'), delivery(2, 60, 'accept')]), [])
+  assert.deepEqual(findings(failed, { isDead: true }), [])
+  assert.deepEqual(findings(failed, { hasDeadLetters: false }), [])
+  assert.deepEqual(findings([], { hasDeadLetters: false, lost: 2 }), [])
+  assert.deepEqual(findings([], { fate: 'abort' }), [])
+  assert.deepEqual(findings(failed), ['record-dropped'])
+  assert.deepEqual(findings([], { hasDeadLetters: false, lost: 1 }), ['record-dropped'])
+  assert.deepEqual(findings([delivery(1, 0, 'accept')], { isDead: true }), ['wrong-dead-letter'])
+})
+
+test('wrong deliveries are found', () => {
+  assert.deepEqual(findings([delivery(1, 0, 'accept'), delivery(1, 60, 'release')]), ['redelivered'])
+  assert.deepEqual(findings([delivery(1, 0, 'release'), delivery(2, 10, 'accept')]), ['delivered-early'])
+  assert.deepEqual(findings([delivery(3, 0, 'accept')]), ['too-many-deliveries'])
+  assert.deepEqual(findings([delivery(1, 0, 'accept')], { fate: 'abort' }), ['aborted-read'])
+})

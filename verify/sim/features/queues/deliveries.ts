@@ -1,0 +1,129 @@
+// The history of a share group, and its checker.
+
+import type { Problem, ProblemName } from '../../world/problems.ts'
+
+export type Verdict = 'accept' | 'release' | 'reject'
+
+export interface Job {
+  readonly token: string
+  readonly key: string
+  readonly partition: number
+  /** Undefined: its batch was not acknowledged. */
+  offset?: number
+  /** Of its transaction; `commit` without one. */
+  fate: 'commit' | 'abort' | 'unknown'
+}
+
+export interface Delivery {
+  readonly token: string
+  readonly partition: number
+  readonly offset: number
+  readonly count: number
+  readonly member: string
+  /** When the ShareFetch was sent. */
+  readonly sentMs: number
+  readonly atMs: number
+  /** Changes whenever the partition's leader may have lost what it keeps only in memory. */
+  readonly memory: string
+  acknowledgement?: Acknowledgement
+}
+
+export interface Acknowledgement {
+  readonly verdict: Verdict
+  readonly sentMs: number
+  confirmedMs?: number
+  /** The broker answered that the member did not hold the record. */
+  isRefused?: boolean
+}
+
+export interface QueueSettings {
+  readonly isReadCommitted: boolean
+  readonly isCompacted: boolean
+  readonly deliveryLimit: number
+  readonly backoffMs: number
+  readonly hasDeadLetters: boolean
+}
+
+export interface QueueHistory {
+  readonly settings: QueueSettings
+  readonly jobs: Job[]
+  readonly deliveries: Delivery[]
+  /** By partition: the ShareFetch requests without a response, each of which may have used up a delivery. */
+  readonly lostFetches: number[]
+  /** By partition: DeleteRecords may have removed what lies below. */
+  readonly trimmedBelow: number[]
+  /** Tokens. */
+  readonly deadLetters: Set<string>
+}
+
+/** `isDrained`: the group's start offsets have passed every job, and the dead-letter topic has been read since. */
+export function checkQueue(history: QueueHistory, isDrained: boolean): Problem[] {
+  const byToken = Map.groupBy(history.deliveries, ({ token }) => token)
+  return history.jobs.flatMap((job) => {
+    const deliveries = byToken.get(job.token) ?? []
+    const findings = [
+      ...checkDeliveries(history.settings, job, deliveries),
+      ...(isDrained ? checkEnd(history, job, deliveries) : []),
+    ]
+    const where = `${job.token} at ${job.offset ?? deliveries[0]?.offset} of partition ${job.partition}`
+    return findings.map(([name, text]) => ({ name, where, text }))
+  })
+}
+
+type Finding = readonly [name: ProblemName, text: string]
+
+function* checkDeliveries(
+  { isReadCommitted, deliveryLimit, backoffMs }: QueueSettings,
+  job: Job,
+  deliveries: readonly Delivery[],
+): Iterable<Finding> {
+  for (const delivery of deliveries) {
+    if (isReadCommitted && job.fate === 'abort') yield ['aborted-read', describe(delivery)]
+    if (delivery.count > deliveryLimit) yield ['too-many-deliveries', describe(delivery)]
+    const { verdict, sentMs = 0, confirmedMs } = delivery.acknowledgement ?? {}
+    if (confirmedMs === undefined) continue
+    const confirmed = `the ${verdict} by ${delivery.member} was confirmed at ${confirmedMs.toFixed(1)} ms`
+    for (const other of deliveries) {
+      if (other === delivery) continue
+      if (verdict !== 'release' && other.sentMs > confirmedMs) {
+        yield ['redelivered', `${confirmed}; ${describe(other)}`]
+      }
+      const isNext = other.atMs > sentMs && other.count > delivery.count && other.memory === delivery.memory
+      // Timers may round by a millisecond.
+      if (verdict === 'release' && isNext && other.atMs < sentMs + backoffMs - 1) {
+        yield ['delivered-early', `${confirmed}; ${describe(other)}`]
+      }
+    }
+  }
+}
+
+function* checkEnd(history: QueueHistory, job: Job, deliveries: readonly Delivery[]): Iterable<Finding> {
+  const { settings, deadLetters, lostFetches, trimmedBelow, jobs } = history
+  const sent = (verdict: Verdict): Acknowledgement[] =>
+    deliveries.flatMap(({ acknowledgement: one }) => (one?.verdict === verdict && !one.isRefused ? [one] : []))
+  const attempts = Math.max(0, ...deliveries.map(({ count }) => count)) + (lostFetches[job.partition] ?? 0)
+  const mayHaveFailed = sent('reject').length > 0 || attempts >= settings.deliveryLimit
+  const isHidden = settings.isReadCommitted && job.fate === 'abort'
+  const story = deliveries.map(describe).join('; ') || 'never delivered'
+  if (deadLetters.has(job.token)) {
+    // A confirmed acceptance excludes none: as in Kafka, one that arrives after its record was archived succeeds without an effect.
+    if (isHidden || !mayHaveFailed) yield ['wrong-dead-letter', story]
+    return
+  }
+  const { offset, partition, key } = job
+  if (offset === undefined || job.fate !== 'commit' || sent('accept').length > 0) return
+  const isTrimmed = offset < (trimmedBelow[partition] ?? 0)
+  const isReplaced =
+    settings.isCompacted &&
+    jobs.some(
+      (one) => one !== job && one.partition === partition && one.key === key && (one.offset ?? Infinity) > offset,
+    )
+  if (isTrimmed || isReplaced || (mayHaveFailed && !settings.hasDeadLetters)) return
+  yield ['record-dropped', story]
+}
+
+function describe({ count, member, sentMs, acknowledgement }: Delivery): string {
+  const state = acknowledgement?.confirmedMs === undefined ? 'unconfirmed' : 'confirmed'
+  const end = acknowledgement === undefined ? 'no acknowledgement' : `${acknowledgement.verdict} ${state}`
+  return `delivery ${count} to ${member}, asked for at ${sentMs.toFixed(1)} ms, ${end}`
+}

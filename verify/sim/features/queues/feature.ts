@@ -1,0 +1,257 @@
+// One share group on a topic that is compacted, trimmed or tiered, and that holds plain records and committed and aborted transactions.
+
+import { asLogId } from '../../../../src/base/brand.ts'
+import { describeShareGroupOffsets } from '../../../../src/protocol/messages/describe-share-group-offsets.ts'
+import { incrementalAlterConfigs } from '../../../../src/protocol/messages/incremental-alter-configs.ts'
+import { produce } from '../../../../src/protocol/messages/produce.ts'
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import { tieredConfigs } from '../../cluster/bucket.ts'
+import type { Client } from '../../client/client.ts'
+import { LogCopy } from '../../client/log-copy.ts'
+import { builderOf, produceBody, TransactionalProducer } from '../../client/producer.ts'
+import { offsetOf } from '../../client/fetch.ts'
+import { STAGE_MS_MAX, stuck, type Workload } from '../../world/feature.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import { grow } from '../consumers/feature.ts'
+import { checkQueue, type Job, type QueueHistory } from './deliveries.ts'
+import { LOCK_MS, QUEUE, type QueueView, SHARE_GROUP, ShareMember } from './share-member.ts'
+import { StaleLeader } from './stale-leader.ts'
+
+const DEAD_LETTERS = { topic: 'dlq.jobs', partition: 0 }
+const PARTITIONS_MAX = 2
+const MEMBERS = 3
+const GROUP_RESOURCE = 32
+
+export class QueueWorkload implements Workload, QueueView {
+  readonly topics: Workload['topics']
+  readonly history: QueueHistory
+  readonly staleLeader: StaleLeader
+  readonly #world: WorkloadWorld
+  readonly #chance: Prng
+  #partitions: number
+  #failures = 0
+  #background: Promise<unknown> = Promise.resolve()
+
+  constructor(world: WorkloadWorld) {
+    const chance = world.simulation.chance.split('queue')
+    const isTiered = world.plan.tiering !== undefined
+    const settings = {
+      isReadCommitted: chance.chance(0.7),
+      isCompacted: !isTiered && chance.chance(0.3),
+      deliveryLimit: chance.pick([2, 3, 5]),
+      backoffMs: chance.pick([0, 100]),
+      hasDeadLetters: chance.chance(0.7),
+    }
+    this.#world = world
+    this.#chance = chance
+    this.#partitions = chance.between(1, PARTITIONS_MAX)
+    const zeros = (): number[] => Array.from({ length: PARTITIONS_MAX }, () => 0)
+    this.history = {
+      settings,
+      jobs: [],
+      deliveries: [],
+      deadLetters: new Set(),
+      lostFetches: zeros(),
+      trimmedBelow: zeros(),
+    }
+    this.staleLeader = new StaleLeader(world, this.history)
+    const policy = settings.isCompacted ? { 'cleanup.policy': 'compact' } : {}
+    this.topics = [
+      { name: QUEUE, partitions: this.#partitions, configs: isTiered ? tieredConfigs(chance) : policy },
+      ...(settings.hasDeadLetters ? [{ name: DEAD_LETTERS.topic, partitions: 1 }] : []),
+    ]
+  }
+
+  memoryOf(topicId: string, partition: number): string {
+    const epoch = this.#world.invariants.epochAt(asLogId(`${topicId}-${partition}`), Infinity)
+    return `epoch ${epoch}, ${this.#failures} failures`
+  }
+
+  failed(): void {
+    this.#failures += 1
+  }
+
+  start(): void {
+    const world = this.#world
+    const operate = async (client: Client): Promise<void> => {
+      await this.#configure(client)
+      // A backlog gives compaction and tiering a head start.
+      await client.sleep(client.chance.pick([0, 0, 1_500]))
+      for (let slot = 0; slot < MEMBERS; slot++) this.#fill(slot)
+      if (this.#partitions === PARTITIONS_MAX || client.chance.chance(0.5)) return
+      await grow(client, QUEUE, PARTITIONS_MAX)
+      this.#partitions = PARTITIONS_MAX
+    }
+    const trims = !this.history.settings.isCompacted && this.#chance.chance(0.4)
+    this.#background = Promise.all([
+      world.spawn('operator', operate),
+      world.spawn('producer', async (client) => {
+        while (world.isFaulty) {
+          await this.#produce(client, client.chance.below(this.#partitions))
+          await client.sleep(client.chance.between(30, 250))
+        }
+      }),
+      world.spawn('transactor', (client) => this.#transact(client)),
+      trims && world.spawn('trimmer', (client) => this.#trim(client)),
+    ])
+  }
+
+  disturb(): void {
+    this.staleLeader.arm()
+  }
+
+  async finish(): Promise<void> {
+    const world = this.#world
+    let isDrained = (await world.stage(this.#background, STAGE_MS_MAX, stuck('the producers'))) && (await this.#drain())
+    if (isDrained && world.plan.lastCut) {
+      // What was confirmed must not come back. New records make the members fetch past it.
+      for (const node of world.rig.nodes) node.powerCut(0)
+      isDrained = await this.#drain((client, partition) => this.#produce(client, partition))
+    }
+    for (const problem of checkQueue(this.history, isDrained)) world.report(problem)
+    world.count('dead letters', this.history.deadLetters.size)
+  }
+
+  #fill(slot: number): void {
+    const again = (): void => {
+      if (this.#world.problems.length === 0) this.#fill(slot)
+    }
+    void this.#world.spawn(`share-${slot}`, (client) => new ShareMember(client, this).run(), again).then(again)
+  }
+
+  async #configure(client: Client): Promise<void> {
+    const { isReadCommitted, deliveryLimit, backoffMs, hasDeadLetters } = this.history.settings
+    if (hasDeadLetters) {
+      await setConfigs(client, 2, DEAD_LETTERS.topic, { 'errors.deadletterqueue.group.enable': 'true' })
+    }
+    await setConfigs(client, GROUP_RESOURCE, SHARE_GROUP, {
+      'share.auto.offset.reset': 'earliest',
+      'share.isolation.level': isReadCommitted ? 'read_committed' : 'read_uncommitted',
+      'share.record.lock.duration.ms': String(LOCK_MS),
+      'share.delivery.count.limit': String(deliveryLimit),
+      'chronik.share.retry.backoff.ms': String(backoffMs),
+      'chronik.share.retry.backoff.max.ms': String(2 * backoffMs),
+      'errors.deadletterqueue.topic.name': hasDeadLetters ? DEAD_LETTERS.topic : '',
+      'errors.deadletterqueue.copy.record.enable': 'true',
+    })
+  }
+
+  /** The end of a token tells the members what to do with the record. */
+  #makeJobs({ chance }: Client, partition: number, fate: Job['fate']): Job[] {
+    const { jobs } = this.history
+    const made = Array.from({ length: chance.between(1, 4) }, (_, i): Job => {
+      const kind = chance.chance(0.15) ? chance.pick(['poison', 'invalid']) : 'good'
+      const token = `job-${jobs.length + i}-${kind}`
+      return { token, key: chance.chance(0.5) ? token : `k${chance.below(3)}`, partition, fate }
+    })
+    jobs.push(...made)
+    return made
+  }
+
+  /** One batch, sent once. Returns whether it was acknowledged. */
+  async #produce(client: Client, partition: number): Promise<boolean> {
+    const jobs = this.#makeJobs(client, partition, 'commit')
+    const place = { topic: QUEUE, partition }
+    const { outcome, response } = await client.call(produce, {
+      to: place,
+      version: 9,
+      body: produceBody(place, builderOf(client, jobs).build()),
+      errorOf: ({ responses }) => responses[0]!.partitionResponses[0]!.errorCode,
+    })
+    if (outcome !== 'NONE') return false
+    const { baseOffset } = response!.responses[0]!.partitionResponses[0]!
+    for (const [i, job] of jobs.entries()) job.offset = baseOffset + i
+    this.#world.acknowledged += jobs.length
+    return true
+  }
+
+  async #transact(client: Client): Promise<void> {
+    const { chance } = client
+    const options = { transactionalId: 'transactor', version: 2, timeoutMs: 500 } as const
+    let producer = new TransactionalProducer(client, options)
+    while (this.#world.isFaulty) {
+      if (producer.needsEpoch && !(await producer.takeEpoch())) {
+        producer = new TransactionalProducer(client, options)
+        continue
+      }
+      const partition = chance.below(this.#partitions)
+      const jobs = this.#makeJobs(client, partition, 'abort')
+      const commits = (await producer.send({ topic: QUEUE, partition }, [jobs])) && chance.chance(0.5)
+      await client.sleep(chance.between(0, 150))
+      if (commits) for (const job of jobs) job.fate = 'unknown'
+      const result = await producer.end(commits)
+      if (commits && result === 'done') for (const job of jobs) job.fate = 'commit'
+      if (!commits) this.#world.count('aborted transactions')
+      await client.sleep(chance.between(50, 500))
+    }
+  }
+
+  async #trim(client: Client): Promise<void> {
+    const copy = new LogCopy({ topic: QUEUE, partition: 0 })
+    while (this.#world.isFaulty) {
+      await copy.follow(client)
+      const trimmed = copy.trim(client)
+      this.history.trimmedBelow[0] = copy.trimmedBelow
+      await trimmed
+      await client.sleep(client.chance.between(300, 1_500))
+    }
+  }
+
+  /** Waits until the start offsets are at the end, and then reads the dead letters. `write` adds a batch to each partition first. */
+  #drain(write?: (client: Client, partition: number) => Promise<boolean>): Promise<boolean> {
+    let text = 'no response'
+    const drained = this.#world.spawn('auditor', async (client) => {
+      for (let partition = 0; partition < this.#partitions; partition++) {
+        while ((await write?.(client, partition)) === false) await client.backOff()
+        const end = await offsetOf(client, { topic: QUEUE, partition }, 'end')
+        for (let start = 0; start < end; await client.sleep(100)) {
+          start = await startOffsetOf(client, partition)
+          text = `partition ${partition} ends at ${end}, and the group's start offset is ${start}`
+        }
+      }
+      if (!this.history.settings.hasDeadLetters) return
+      const letters = new LogCopy(DEAD_LETTERS)
+      await letters.catchUp(client)
+      for (const { token } of letters.batches.flatMap(({ entries }) => entries)) this.history.deadLetters.add(token)
+    })
+    return this.#world.stage(drained, STAGE_MS_MAX, () => ({ name: 'record-stuck', where: SHARE_GROUP, text }))
+  }
+}
+
+/** -1 where it is not known. */
+async function startOffsetOf(client: Client, partition: number): Promise<number> {
+  const { response } = await client.call(describeShareGroupOffsets, {
+    to: { group: SHARE_GROUP },
+    version: 1,
+    body: { groups: [{ groupId: SHARE_GROUP, topics: [{ topicName: QUEUE, partitions: [partition] }] }] },
+    errorOf: ({ groups }) => groups[0]!.errorCode,
+  })
+  const found = response?.groups[0]?.topics[0]?.partitions[0]
+  return found?.errorCode === 0 ? found.startOffset : -1
+}
+
+/** Sets them through every node, so that each has applied them. A cluster that is being upgraded refuses them at first. */
+async function setConfigs(
+  client: Client,
+  resourceType: number,
+  resourceName: string,
+  values: Readonly<Record<string, string>>,
+): Promise<void> {
+  const configs = Object.entries(values).map(([name, value]) => ({ name, value, configOperation: 0 }))
+  const { plan, rig } = client.world
+  for (const { id } of rig.nodes) {
+    for (;;) {
+      const { outcome, isRetriable, response } = await client.call(incrementalAlterConfigs, {
+        to: id,
+        version: 1,
+        body: { resources: [{ resourceType, resourceName, configs }], validateOnly: false },
+        errorOf: ({ responses }) => responses[0]!.errorCode,
+      })
+      if (outcome === 'NONE') break
+      if (!isRetriable && plan.builds === undefined) {
+        throw new Error(`configs of ${resourceName}: ${response?.responses[0]?.errorMessage}`)
+      }
+      await client.sleep(100)
+    }
+  }
+}

@@ -1,0 +1,80 @@
+// The fault that tests the read barrier of share fetches (law R9). A share partition's leader is cut off from the other nodes and paused
+// while a member holds records. Once its successor has confirmed that one of them is finished, it resumes. It still takes itself for the
+// leader, the member's locks have expired, and the member fetches from it again. Random faults almost never line up like this.
+
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import type { WorkloadPlan } from '../../cluster/aimed-plan.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import type { Delivery, QueueHistory } from './deliveries.ts'
+
+const MOMENT = 'hold records'
+/** Above the indexes of the other aimed faults. */
+const FAULT_INDEX = 3_900
+const SEED_SHARE = 0.6
+/** For the elections, and for the other members to give up on the paused node. */
+const PAUSE_MS_MAX = 3_000
+/** Longer than the member's fetches take. */
+const CUT_AFTER_PAUSE_MS = 400
+
+/** Adds the fault to some of the plans with several nodes. */
+export function withStaleLeader(plan: WorkloadPlan, chance: Prng): WorkloadPlan {
+  if (plan.nodes === 1 || !chance.chance(SEED_SHARE)) return plan
+  const atMs = chance.between(150, 1_500)
+  return {
+    ...plan,
+    aimed: [...plan.aimed, { index: FAULT_INDEX, name: 'depose-leader', atMs, moment: MOMENT, lagMs: 0 }],
+    durationMs: plan.durationMs + PAUSE_MS_MAX / 2,
+  }
+}
+
+export class StaleLeader {
+  readonly #world: WorkloadWorld
+  readonly #history: QueueHistory
+  #isArmed = false
+
+  constructor(world: WorkloadWorld, history: QueueHistory) {
+    this.#world = world
+    this.#history = history
+  }
+
+  /** Call it when the faults begin. */
+  arm(): void {
+    const fault = this.#world.plan.aimed.find(({ moment }) => moment === MOMENT)
+    if (fault !== undefined) this.#world.simulation.after(fault.atMs, () => (this.#isArmed = true))
+  }
+
+  /** A member holds these records of the node. Undefined unless the fault strikes; it then resolves when the member is to fetch. */
+  strike(nodeId: number, held: readonly Delivery[]): Promise<void> | undefined {
+    const tokens = new Set(held.map(({ token }) => token).filter((token) => !token.endsWith('poison')))
+    const host = this.#world.rig.machines[nodeId - 1]!.host
+    if (!this.#isArmed || !this.#world.isFaulty || tokens.size === 0) return undefined
+    if (!host.alive || host.paused) return undefined
+    this.#isArmed = false
+    return this.#depose(nodeId, tokens)
+  }
+
+  async #depose(nodeId: number, tokens: ReadonlySet<string>): Promise<void> {
+    const world = this.#world
+    const { network } = world.simulation
+    const { host } = world.rig.machines[nodeId - 1]!
+    const ways = world.rig.machines
+      .filter(({ id }) => id !== nodeId)
+      .flatMap(({ host: { name } }) => [[host.name, name] as const, [name, host.name] as const])
+    const isFinished = ({ token, acknowledgement }: Delivery): boolean =>
+      tokens.has(token) && acknowledgement?.confirmedMs !== undefined && acknowledgement.verdict !== 'release'
+    const isOvertaken = (): boolean => this.#history.deliveries.some(isFinished)
+    world.note(`fault: node ${nodeId} is cut off and paused`)
+    for (const [from, to] of ways) network.block(from, to)
+    host.pause()
+    const untilMs = world.nowMs + PAUSE_MS_MAX
+    await world.until(() => isOvertaken() || !world.isFaulty || world.nowMs >= untilMs)
+    if (world.isFaulty && isOvertaken()) world.count('fetches from a deposed leader')
+    world.note(`node ${nodeId} resumes`)
+    host.resume()
+    world.simulation.after(CUT_AFTER_PAUSE_MS, () => {
+      for (const [from, to] of ways) network.unblock(from, to)
+    })
+    // Its overdue timers run first.
+    await world.sleep(1)
+  }
+}

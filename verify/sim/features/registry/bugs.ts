@@ -1,0 +1,74 @@
+// Planted bugs of the schema registry and of schema id validation.
+
+import { SchemaIdChecks } from '../../../../src/broker/produce/schema-ids.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
+import { RegistryPartition } from '../../../../src/schema-registry/registry-partition.ts'
+import { currentIdFloors } from '../../../../src/schema-registry/state/ids.ts'
+import { RegistryTable } from '../../../../src/schema-registry/state/table.ts'
+import { CoordinatorPartition } from '../../../../src/replicated-log/coordinator-partition.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replace } from '../../world/replace.ts'
+
+const FAILOVERS = { faults: ['kill-leader', 'depose-leader', 'depose-leader'] } as const
+
+const OF_THE_REGISTRY: readonly Bug[] = [
+  {
+    name: 'retired-id-forgotten',
+    what: 'the registry forgets the id of a permanently deleted schema',
+    nodes: 1,
+    plant: () =>
+      replace(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
+        if (record.keytype !== 'RETIRED_ID') original(record)
+      }),
+  },
+  {
+    name: 'registration-decided-early',
+    what: 'a change of the registry is decided before the earlier ones are applied',
+    nodes: 3,
+    plant: () =>
+      replace(RegistryPartition.prototype, 'change', async (self, original, [change]) => {
+        const decided = change.decide(self.table, currentIdFloors(self.table, change.topicId, 0))
+        await Promise.allSettled([decided])
+        return original({ ...change, decide: () => decided })
+      }),
+  },
+  {
+    name: 'registration-not-durable',
+    what: 'a change of the registry is acknowledged before it is committed',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(CoordinatorPartition.prototype, 'append', (_self, original, args) => {
+        const write = original(...args)
+        return write.accepted ? { ...write, settled: Promise.resolve(ErrorCode.NONE) } : write
+      }),
+  },
+  {
+    name: 'registry-read-unconfirmed',
+    what: 'a node answers for the registry without confirming that it leads',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () => replace(RegistryPartition.prototype, 'confirm', () => Promise.resolve(true)),
+  },
+  {
+    name: 'deleted-config-applies',
+    what: "a subject's compatibility level still applies after its config was deleted",
+    nodes: 1,
+    plant: () =>
+      replace(RegistryTable.prototype, 'apply', (_self, original, [record]) => {
+        if (record.keytype !== 'CONFIG' || record.value !== null) original(record)
+      }),
+  },
+  {
+    name: 'unchecked-batch-appended',
+    what: 'a batch is appended when the registry cannot check its ids',
+    nodes: 1,
+    plant: () =>
+      replace(SchemaIdChecks.prototype, 'verdictOf', (_self, original, [batch]) => {
+        const verdict = original(batch)
+        return verdict?.error === ErrorCode.INVALID_RECORD ? verdict : null
+      }),
+  },
+]
+
+export const REGISTRY_BUGS: readonly Bug[] = OF_THE_REGISTRY.map((bug) => ({ ...bug, mode: 'registry' }))

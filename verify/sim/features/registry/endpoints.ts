@@ -1,0 +1,99 @@
+// The REST API of each simulated node, without HTTP. Schema workers take virtual time here, so that faults can strike during a check.
+
+import { sleepBy } from '../../../../src/client/client-env.ts'
+import type { Env } from '../../../../src/env/env.ts'
+import type { Workers } from '../../../../src/env/workers.ts'
+import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
+import type { RegistryHttpRequest } from '../../../../src/schema-registry/rest/api.ts'
+import type { Requester } from '../../../../src/security/authorizer.ts'
+import { Chronik } from '../../../../src/server/chronik.ts'
+import { replace } from '../../world/replace.ts'
+import type { Client } from '../../client/client.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+
+/** `unserved`: certainly without effect. `unknown`: it may have had an effect, or may still have one. */
+export type RestReply =
+  | { readonly kind: 'ok'; readonly json: unknown }
+  | { readonly kind: 'refused'; readonly code: number }
+  | { readonly kind: 'unserved' | 'unknown' }
+
+export interface RestCall {
+  /** A method, and a path with its query. */
+  readonly line: string
+  readonly body?: object | undefined
+  /** By default, any node. */
+  readonly nodeId?: number | undefined
+}
+
+const TIMEOUT_MS = 1_200
+const UNKNOWN = { kind: 'unknown' } as const
+const ASKER: Requester = {
+  principal: { type: 'User', name: 'ANONYMOUS' },
+  clientHost: '127.0.0.1',
+  listener: 'HTTP',
+  via: 'http',
+}
+
+export class RegistryEndpoints {
+  readonly #services = new Map<number, Chronik['registry']>()
+
+  /** Returns what undoes this. */
+  attach(world: WorkloadWorld): () => void {
+    return replace(Chronik, 'start', async (_self, original, [options]) => {
+      const [nodeId, env] = [options!.nodeId!, options!.env!]
+      const workers = slowWorkers(world, env, nodeId)
+      const node = await original({ ...options!, env: { ...env, workers } })
+      this.#services.set(nodeId, node.registry)
+      return node
+    })
+  }
+
+  async call(client: Client, { line, body, nodeId }: RestCall): Promise<RestReply> {
+    const { world, chance } = client
+    const node = nodeId === undefined ? chance.pick(world.rig.nodes) : world.rig.nodes[nodeId - 1]!
+    const service = this.#services.get(node.id)
+    if (!node.isUp || service === undefined) return { kind: 'unserved' }
+    const [method = '', path = '', query = ''] = line.split(/[ ?]/)
+    const request = { method, path, query, body: body === undefined ? '' : JSON.stringify(body) }
+    const { starts } = node
+    world.requests += 1
+    const late = client.sleep(TIMEOUT_MS).then(() => UNKNOWN)
+    const answered = await Promise.race([answer(service, request), late])
+    const reply = node.runs(starts) ? answered : UNKNOWN
+    if (method === 'GET') return reply
+    client.note(`${line} at node ${node.id}: ${JSON.stringify(reply).slice(0, 90)}`)
+    if (reply.kind === 'ok') world.reach('change done', node.id)
+    if (reply.kind === 'unknown') world.count('unknown outcomes')
+    return reply
+  }
+}
+
+async function answer(service: Chronik['registry'], request: RegistryHttpRequest): Promise<RestReply> {
+  const { status, body } = await service.answer(request, ASKER)
+  if (typeof body !== 'string') throw new Error(`${request.path}: the list has several pages`)
+  const json: unknown = JSON.parse(body)
+  if (status === 200) return { kind: 'ok', json }
+  const code = (json as { readonly error_code: number }).error_code
+  const { timeout, forwardingFailed, noLeader, unavailable } = RegistryErrorCode
+  if (code === timeout || code === forwardingFailed) return UNKNOWN
+  if (code === noLeader || code === unavailable) return { kind: 'unserved' }
+  return { kind: 'refused', code }
+}
+
+function slowWorkers(world: WorkloadWorld, env: Env, nodeId: number): Workers {
+  const chance = world.simulation.chance.split(`workers ${nodeId} ${world.nowMs}`)
+  return {
+    start(...args) {
+      const thread = env.workers.start(...args)
+      return {
+        stop: () => thread.stop(),
+        async run(...job) {
+          world.reach('check', nodeId)
+          const isSlow = world.isFaulty && chance.chance(0.02)
+          await sleepBy(env.timers, isSlow ? chance.between(50, 600) : chance.between(1, 4))
+          return thread.run(...job)
+        },
+      }
+    },
+  }
+}

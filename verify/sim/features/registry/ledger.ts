@@ -1,0 +1,104 @@
+// The schemas of a seed, and what every id was ever seen to stand for. Compatibility is decided here without the product's formats.
+
+import type { Prng } from '../../../../src/env/sim/prng.ts'
+import type { ProblemName } from '../../world/problems.ts'
+import type { Client } from '../../client/client.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+import type { RegistryEndpoints, RestCall, RestReply } from './endpoints.ts'
+
+/** An Avro record of two fields with defaults. The field `unique` is in no other schema. */
+export interface TestSchema {
+  readonly unique: string
+  readonly field: string
+  readonly type: 'int' | 'string'
+}
+
+export interface SeenVersion {
+  readonly version: number
+  readonly id: number
+  readonly schema: TestSchema
+  readonly deleted: boolean
+}
+
+export const areCompatible = (a: TestSchema, b: TestSchema): boolean => a.field !== b.field || a.type === b.type
+
+export function bodyOf({ unique, field, type }: TestSchema): { readonly schema: string } {
+  const fields = [
+    { name: unique, type: 'int', default: 0 },
+    { name: field, type, default: type === 'int' ? 0 : '' },
+  ]
+  return { schema: JSON.stringify({ type: 'record', name: 'Event', fields }) }
+}
+
+function schemaOf(json: unknown): TestSchema {
+  const { fields } = JSON.parse((json as { readonly schema: string }).schema) as {
+    readonly fields: readonly { readonly name: string; readonly type: TestSchema['type'] }[]
+  }
+  return { unique: fields[0]!.name, field: fields[1]!.name, type: fields[1]!.type }
+}
+
+export class SchemaLedger {
+  readonly world: WorkloadWorld
+  /** Those that were acknowledged in owned subjects, including deleted ones. The shared subject never has them. */
+  readonly owned: SeenVersion[] = []
+  readonly #endpoints: RegistryEndpoints
+  readonly #uniqueById = new Map<number, string>()
+  #serial = 0
+
+  constructor(world: WorkloadWorld, endpoints: RegistryEndpoints) {
+    this.world = world
+    this.#endpoints = endpoints
+  }
+
+  newSchema(chance: Prng): TestSchema {
+    const type = chance.pick(['int', 'string'] as const)
+    return { unique: `s${++this.#serial}`, field: chance.pick(['a', 'b']), type }
+  }
+
+  call(client: Client, call: RestCall): Promise<RestReply> {
+    return this.#endpoints.call(client, call)
+  }
+
+  report(name: ProblemName, where: string, text: string): void {
+    this.world.report({ name, where, text })
+  }
+
+  /** The response to a registration of `schema`. */
+  acknowledge(json: unknown, schema: TestSchema): SeenVersion {
+    const seen = this.#versionOf(json)
+    this.#see(seen.id, schema)
+    this.world.acknowledged += 1
+    this.world.count('registrations')
+    return seen
+  }
+
+  /** Including soft-deleted versions. Undefined: there was no response. */
+  async list(client: Client, subject: string, nodeId?: number): Promise<SeenVersion[] | undefined> {
+    const line = `GET /schemas?subjectPrefix=${subject}&deleted=true`
+    const reply = await this.call(client, { line, nodeId })
+    if (reply.kind === 'refused') throw new Error(`${line}: unexpected ${reply.code}`)
+    if (reply.kind !== 'ok') return undefined
+    return (reply.json as readonly unknown[]).map((json) => this.#versionOf(json))
+  }
+
+  /** The id must exist. A replica may answer this without the leader. False: there was no response. */
+  async lookUp(client: Client, id: number, nodeId?: number): Promise<boolean> {
+    const reply = await this.call(client, { line: `GET /schemas/ids/${id}`, nodeId })
+    if (reply.kind === 'ok') this.#see(id, schemaOf(reply.json))
+    if (reply.kind === 'refused') this.report('schema-lost', `id ${id}`, `error ${reply.code}`)
+    return reply.kind === 'ok' || reply.kind === 'refused'
+  }
+
+  #versionOf(json: unknown): SeenVersion {
+    const { version, id, deleted } = json as SeenVersion
+    const schema = schemaOf(json)
+    this.#see(id, schema)
+    return { version, id, schema, deleted }
+  }
+
+  #see(id: number, { unique }: TestSchema): void {
+    const first = this.#uniqueById.get(id) ?? unique
+    this.#uniqueById.set(id, first)
+    if (first !== unique) this.report('id-reused', `id ${id}`, `it was ${first}, and is ${unique}`)
+  }
+}

@@ -1,0 +1,159 @@
+// A subject that one client changes, each time through any node, so that a model predicts every response. After an unknown outcome the
+// client leaves the subject, which must then stay in the state before or after that change.
+
+import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
+import type { ProblemName } from '../../world/problems.ts'
+import type { Client } from '../../client/client.ts'
+import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
+
+type Modelled = Omit<SeenVersion, 'id'> & { readonly id?: number }
+
+interface Change {
+  readonly line: string
+  readonly body?: object
+  /** The versions after it; by default the same. */
+  readonly after?: readonly Modelled[]
+  /** The error that it must get, and the finding if it succeeds. */
+  readonly refusal?: { readonly code: number; readonly otherwise: ProblemName }
+  readonly counter?: string
+}
+
+const textOf = (versions: readonly Modelled[]): string =>
+  versions.map((one) => `${one.version}=${one.schema.unique}${one.deleted ? ' (deleted)' : ''}`).join(', ')
+
+export class OwnedSubject {
+  readonly #ledger: SchemaLedger
+  readonly #name: string
+  #versions: readonly Modelled[] = []
+  /** The versions if the change with the unknown outcome has taken effect. */
+  #otherwise: readonly Modelled[] | undefined
+  /** Whether the subject has the compatibility level NONE. */
+  #isUnchecked = false
+
+  constructor(ledger: SchemaLedger, name: string) {
+    this.#ledger = ledger
+    this.#name = name
+  }
+
+  get isCertain(): boolean {
+    return this.#otherwise === undefined
+  }
+
+  async step(client: Client): Promise<void> {
+    const draw = client.chance.float()
+    if (draw < 0.45) await this.#register(client)
+    else if (draw < 0.8) await this.#delete(client)
+    else if (draw < 0.92) await this.#toggleConfig(client)
+    else await this.#importOverId(client)
+    await this.check(client)
+  }
+
+  /** False: the node did not respond. */
+  async check(client: Client, nodeId?: number): Promise<boolean> {
+    const ledger = this.#ledger
+    const listed = await ledger.list(client, this.#name, nodeId)
+    if (listed === undefined) return false
+    const [found, expected] = [textOf(listed), textOf(this.#versions)]
+    if (found !== expected && found !== textOf(this.#otherwise ?? this.#versions)) {
+      ledger.report('registry-differs', this.#name, `it has [${found}], not [${expected}]`)
+      return true
+    }
+    for (const { version, id } of listed) {
+      const acknowledged = this.#versions.find((one) => one.version === version)?.id ?? id
+      if (acknowledged !== id) {
+        const text = `version ${version} had id ${acknowledged}, and has id ${id}`
+        ledger.report('version-reused', this.#name, text)
+      }
+    }
+    const last = this.isCertain ? listed.at(-1) : undefined
+    return last === undefined || ledger.lookUp(client, last.id, nodeId)
+  }
+
+  /** A schema that another subject has, or had, is registered again now and then. */
+  async #register(client: Client): Promise<void> {
+    const ledger = this.#ledger
+    const { chance } = client
+    const before = this.#versions
+    const isTwin = ledger.owned.length > 0 && chance.chance(0.2)
+    const schema = isTwin ? chance.pick(ledger.owned).schema : ledger.newSchema(chance)
+    const live = before.filter(({ deleted }) => !deleted)
+    const request = { line: `POST /subjects/${this.#name}/versions`, body: bodyOf(schema) }
+    if (live.some((one) => one.schema.unique === schema.unique)) {
+      return void (await this.#change(client, request))
+    }
+    if (!this.#isUnchecked && !areCompatible(live.at(-1)?.schema ?? schema, schema)) {
+      const code = RegistryErrorCode.incompatibleSchema
+      const refusal = { code, otherwise: 'incompatible-accepted' } as const
+      return void (await this.#change(client, { ...request, refusal, counter: 'incompatible schemas' }))
+    }
+    const added = { version: (before.at(-1)?.version ?? 0) + 1, schema, deleted: false }
+    const json = await this.#change(client, { ...request, after: [...before, added] })
+    if (json === undefined) return
+    const registered = ledger.acknowledge(json, schema)
+    ledger.owned.push(registered)
+    this.#versions = [...before, { ...added, id: registered.id }]
+  }
+
+  async #delete(client: Client): Promise<void> {
+    const before = this.#versions
+    if (before.length === 0) return
+    const target = client.chance.chance(0.3) ? undefined : client.chance.pick(before)
+    const targets = target === undefined ? before : [target]
+    const isPermanent = targets.every(({ deleted }) => deleted)
+    const path = `/subjects/${this.#name}${target === undefined ? '' : `/versions/${target.version}`}`
+    const after = isPermanent
+      ? before.filter((one) => !targets.includes(one))
+      : before.map((one) => (targets.includes(one) ? { ...one, deleted: true } : one))
+    const counter = isPermanent ? 'permanent deletions' : 'soft deletions'
+    await this.#change(client, { line: `DELETE ${path}?permanent=${isPermanent}`, after, counter })
+    // The config goes with the last live version.
+    if (!isPermanent && after.every(({ deleted }) => deleted)) this.#isUnchecked = false
+  }
+
+  async #toggleConfig(client: Client): Promise<void> {
+    const request = this.#isUnchecked
+      ? { line: `DELETE /config/${this.#name}` }
+      : { line: `PUT /config/${this.#name}`, body: { compatibility: 'NONE' } }
+    await this.#change(client, { ...request, counter: 'config changes' })
+    this.#isUnchecked = !this.#isUnchecked
+  }
+
+  /** The id belongs to another schema, which may have been deleted permanently. */
+  async #importOverId(client: Client): Promise<void> {
+    const ledger = this.#ledger
+    if (ledger.owned.length === 0) return
+    const { id } = client.chance.pick(ledger.owned)
+    const changes: readonly Change[] = [
+      { line: `PUT /mode/${this.#name}?force=true`, body: { mode: 'IMPORT' } },
+      {
+        line: `POST /subjects/${this.#name}/versions`,
+        body: { ...bodyOf(ledger.newSchema(client.chance)), id },
+        refusal: { code: RegistryErrorCode.notPermitted, otherwise: 'id-reused' },
+        counter: 'refused imports',
+      },
+      { line: `DELETE /mode/${this.#name}` },
+    ]
+    for (const change of changes) if (this.isCertain) await this.#change(client, change)
+  }
+
+  /** Resolves to the response if the change was made. */
+  async #change(client: Client, change: Change): Promise<unknown> {
+    const ledger = this.#ledger
+    const { line, refusal, counter, after = this.#versions } = change
+    let reply = await ledger.call(client, change)
+    while (reply.kind === 'unserved') {
+      await client.backOff()
+      reply = await ledger.call(client, change)
+    }
+    if (reply.kind === 'unknown') return void (this.#otherwise = after)
+    const code = reply.kind === 'refused' ? reply.code : undefined
+    if (code !== refusal?.code) {
+      const name = code === undefined ? refusal!.otherwise : 'registry-differs'
+      ledger.report(name, this.#name, `${line} got ${code ?? 200}, not ${refusal?.code ?? 200}`)
+    }
+    if (counter !== undefined) ledger.world.count(counter)
+    if (reply.kind !== 'ok') return undefined
+    this.#versions = after
+    return reply.json
+  }
+}

@@ -1,0 +1,75 @@
+// A subject in which several clients register at once, under BACKWARD compatibility. Nothing is deleted from it.
+
+import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
+import type { Client } from '../../client/client.ts'
+import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
+
+export class SharedSubject {
+  readonly #ledger: SchemaLedger
+  readonly #name: string
+  /** By version: the id that was acknowledged or read. */
+  readonly #ids = new Map<number, number>()
+
+  constructor(ledger: SchemaLedger, name: string) {
+    this.#ledger = ledger
+    this.#name = name
+  }
+
+  /** In the order in which they became known. */
+  get ids(): readonly number[] {
+    return [...this.#ids.values()]
+  }
+
+  async step(client: Client): Promise<void> {
+    const registered = await this.#register(client)
+    if (registered !== undefined) await this.#ledger.lookUp(client, registered.id)
+    if (client.chance.chance(0.3)) await this.check(client)
+  }
+
+  async registerOne(client: Client): Promise<void> {
+    while ((await this.#register(client)) === undefined) await client.backOff()
+  }
+
+  /** False: the node did not respond. */
+  async check(client: Client, nodeId?: number): Promise<boolean> {
+    const ledger = this.#ledger
+    const known = [...this.#ids]
+    const listed = await ledger.list(client, this.#name, nodeId)
+    if (listed === undefined) return false
+    for (const [i, one] of listed.entries()) {
+      this.#see(one)
+      const previous = listed[i - 1]
+      if (previous === undefined || areCompatible(previous.schema, one.schema)) continue
+      ledger.report('incompatible-accepted', this.#name, JSON.stringify([previous, one]))
+    }
+    for (const [version, id] of known) {
+      if (!listed.some((one) => one.version === version && !one.deleted)) {
+        ledger.report('schema-lost', this.#name, `version ${version} (id ${id}) is not listed`)
+      }
+      if (nodeId !== undefined && !(await ledger.lookUp(client, id, nodeId))) return false
+    }
+    return true
+  }
+
+  async #register(client: Client): Promise<SeenVersion | undefined> {
+    const ledger = this.#ledger
+    const schema = ledger.newSchema(client.chance)
+    const line = `POST /subjects/${this.#name}/versions`
+    const reply = await ledger.call(client, { line, body: bodyOf(schema) })
+    if (reply.kind === 'refused' && reply.code !== RegistryErrorCode.incompatibleSchema) {
+      throw new Error(`${line}: unexpected ${reply.code}`)
+    }
+    if (reply.kind !== 'ok') return undefined
+    const registered = ledger.acknowledge(reply.json, schema)
+    this.#see(registered)
+    return registered
+  }
+
+  #see({ version, id }: SeenVersion): void {
+    const first = this.#ids.get(version) ?? id
+    this.#ids.set(version, first)
+    if (first === id) return
+    const text = `version ${version} had id ${first}, and has id ${id}`
+    this.#ledger.report('version-reused', this.#name, text)
+  }
+}

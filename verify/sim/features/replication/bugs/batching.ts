@@ -1,0 +1,42 @@
+// Planted bugs in the frames that carry the appends and acknowledgements of many groups.
+
+import { FrameKind } from '../../../../../src/peers/frame-kinds.ts'
+import { FreshBatches } from '../../../../../src/replication/batched/fresh-batches.ts'
+import { GroupIndex } from '../../../../../src/replication/batched/group-index.ts'
+import { MultiRaft } from '../../../../../src/replication/multiraft.ts'
+import type { Bug } from '../../../world/bug.ts'
+import { replace } from '../../../world/replace.ts'
+
+export const BATCHING_BUGS: readonly Bug[] = [
+  {
+    name: 'fresh-batch-left-out',
+    what: 'of the appends of one turn a leader sends only the last, and counts all as sent',
+    nodes: 3,
+    plant: () =>
+      replace(FreshBatches.prototype, 'add', (self, original, args) => {
+        self.chunks.length = 0
+        self.bytes = 0
+        original(...args)
+      }),
+  },
+  {
+    name: 'entry-for-other-group',
+    what: 'the last character of a group id is not compared, so an entry reaches another partition of its topic',
+    nodes: 3,
+    plant: () =>
+      replace(GroupIndex.prototype, 'find', (_self, original, [bytes, from, to]) =>
+        original(bytes.slice(from, to).with(-1, 0x30), 0, to - from),
+      ),
+  },
+  {
+    name: 'batched-for-any-build',
+    what: 'batched frames are sent to a released build, which cannot read them',
+    nodes: 3,
+    builds: '0.2.0',
+    needs: { upgradeDelayMs: 4_000 },
+    plant: () =>
+      replace(MultiRaft.prototype, 'addEntry', (self, _original, [to, lane, bytes]) =>
+        self.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes),
+      ),
+  },
+]

@@ -1,0 +1,25 @@
+// Planted errors of names: a node that does not ask again where the others are.
+
+import type { Network } from '../../../../../src/env/network.ts'
+import type { Bug } from '../../../world/bug.ts'
+
+export const NAME_BUGS: readonly Bug[] = [
+  {
+    name: 'first-address-kept',
+    what: 'a node looks up the name of another one once, and goes on with that address for ever',
+    nodes: 3,
+    needs: { faults: ['kill', 'rolling-restart'], moves: true },
+    wrap:
+      (_, { network: world }) =>
+      (env) => {
+        const first = new Map<string, string>()
+        const connect: Network['connect'] = (address, options) => {
+          const host = first.get(address.host) ?? world.addressOf(address.host) ?? address.host
+          first.set(address.host, host)
+          return env.network.connect({ ...address, host }, options)
+        }
+        const listen: Network['listen'] = (...given) => env.network.listen(...given)
+        return { ...env, network: { connect, listen } }
+      },
+  },
+]

@@ -1,0 +1,24 @@
+// Planted errors of upgrades: a node that writes what another one can't read.
+
+import { KNOWN_LEVELS } from '../../../../../src/base/format-level.ts'
+import { VERSION } from '../../../../../src/base/version.ts'
+import { PeerLevels } from '../../../../../src/peers/peer-levels.ts'
+import type { Bug } from '../../../world/bug.ts'
+import { replace } from '../../../world/replace.ts'
+
+export const LEVEL_BUGS: readonly Bug[] = [
+  {
+    name: 'record-too-early',
+    what: 'a node takes it that the others know what it knows, so that records of a later level reach the released build',
+    nodes: 3,
+    builds: '0.1.0',
+    needs: { upgradeDelayMs: 4_000 },
+    plant: () =>
+      replace(PeerLevels.prototype, 'of', () => ({
+        levels: KNOWN_LEVELS,
+        version: VERSION,
+        lastCall: 0,
+        knownSinceMs: 0,
+      })),
+  },
+]

@@ -1,0 +1,45 @@
+// Planted errors of memory: bytes that somebody still has don't stay as they were.
+
+import { asOffset } from '../../../../../src/base/brand.ts'
+import type { Connection, Network } from '../../../../../src/env/network.ts'
+import { LogTail } from '../../../../../src/storage/cache/log-tail.ts'
+import type { Bug } from '../../../world/bug.ts'
+import { replace } from '../../../world/replace.ts'
+
+/** Memory is used again as soon as its batches are in a segment, and they are there soon. */
+const REUSING = { storage: { tailCacheBytes: 0, directBytesMin: 1 } }
+
+export const MEMORY_BUGS: readonly Bug[] = [
+  {
+    name: 'room-written-again',
+    what: 'a connection that has put bytes into their place in a frame writes there once more, after they were checked',
+    nodes: 3,
+    wrap: () => (env) => {
+      const listen: Network['listen'] = (address, accept, options) =>
+        env.network.listen(address, (connection) => accept(writingAgain(connection)), options)
+      const connect: Network['connect'] = (...given) => env.network.connect(...given)
+      return { ...env, network: { connect, listen } }
+    },
+  },
+  {
+    name: 'clean-too-early',
+    what: 'an extent makes all of a log clean, also what waits for its write',
+    needs: REUSING,
+    plant: () => replace(LogTail.prototype, 'markClean', (_, markClean) => markClean(asOffset(2 ** 50))),
+  },
+]
+
+function writingAgain(connection: Connection): Connection {
+  const start = connection.start.bind(connection)
+  let room: Uint8Array | undefined
+  connection.start = (handlers) =>
+    start({
+      ...handlers,
+      room: (bytesMin) => (room = handlers.room?.(bytesMin)),
+      onData: (chunk) => {
+        handlers.onData(chunk)
+        if (room?.length === chunk.length) room.fill(0xff, -4)
+      },
+    })
+  return connection
+}

@@ -1,0 +1,23 @@
+// Planted errors of what idempotent producers are told while their batches are refused for a moment.
+
+import { MissingBatches } from '../../../../../src/partition/producers/missing-batches.ts'
+import { RaftLog } from '../../../../../src/replicated-log/raft-log.ts'
+import type { Bug } from '../../../world/bug.ts'
+import { replace, replaceGetter } from '../../../world/replace.ts'
+
+export const SEQUENCE_BUGS: readonly Bug[] = [
+  {
+    name: 'refused-then-out-of-order',
+    what: 'what follows a batch that was refused for a moment is judged by its sequence, and called out of order',
+    nodes: 3,
+    needs: { faults: ['disk-full', 'disk-full', 'rolling-restart'] },
+    plant: () => {
+      const followed = replace(MissingBatches.prototype, 'before', () => undefined)
+      const moving = replaceGetter(RaftLog.prototype, 'handsOver', () => false)
+      return () => {
+        followed()
+        moving()
+      }
+    },
+  },
+]

@@ -1,0 +1,62 @@
+// Watches what clients are told against what the replicas know: nothing that is not committed is ever served, and nothing is
+// acknowledged before it is.
+
+import { asLogId } from '../../../../../src/base/brand.ts'
+import type { TopicPartition } from '../../../../../src/client/partition-offsets.ts'
+import { nameOf } from '../../../../../src/chaos/history/history.ts'
+import type { Body } from '../../../../../src/chaos/history/recorder.ts'
+import type { Invariants } from '../../../invariants/raft.ts'
+import type { Problem } from '../../../world/problems.ts'
+
+export class Served {
+  readonly #invariants: Invariants
+  readonly #report: (problem: Problem) => void
+  /** Of topics that the history names without their id. */
+  readonly #topicIds = new Map<string, string>()
+
+  constructor(invariants: Invariants, report: (problem: Problem) => void) {
+    this.#invariants = invariants
+    this.#report = report
+  }
+
+  topic(name: string, id: string): void {
+    this.#topicIds.set(name, id)
+  }
+
+  /** What an answer says, in the moment in which it comes. */
+  watch(body: Body): void {
+    switch (body.kind) {
+      case 'poll':
+      case 'final':
+        for (const { offset, ...at } of body.records) this.#must(at, offset + 1, 'was served')
+        break
+      case 'bytes':
+        for (const { last } of body.batches) this.#must(body, last + 1, 'was served')
+        break
+      case 'end':
+        this.#must(body, body.highWatermark, 'was said to be committed')
+        break
+      case 'produce':
+        for (const { outcome, offset, ...at } of body.records) {
+          if (outcome === 'ok') this.#must(at, offset + 1, 'was acknowledged')
+        }
+        break
+      default:
+        break
+    }
+  }
+
+  /** What the replicas know to be committed, whatever anybody was told; undefined for a topic without an id. */
+  committedOf({ topic, partition }: TopicPartition): number | undefined {
+    const id = this.#topicIds.get(topic) ?? topic.split('#')[1]
+    return id === undefined ? undefined : this.#invariants.committedOf(asLogId(`${id}-${partition}`))
+  }
+
+  #must({ topic, partition }: TopicPartition, end: number, what: string): void {
+    const committed = this.committedOf({ topic, partition })
+    if (committed === undefined || end <= committed) return
+    const where = nameOf({ topic, partition })
+    const text = `what ends at ${end} ${what} while no replica knew more than ${committed} to be committed`
+    this.#report({ name: 'uncommitted', where, text })
+  }
+}

@@ -1,0 +1,122 @@
+// Watches a client's connections from outside, for what the client library would shrug off: answers come in the order of the requests,
+// each whole, none for what was not asked; and no producer is told that its sequence is out of order where it sent the batch before it
+// knew that an earlier one was refused for something that passes. (librdkafka then takes a new epoch, and in that writes again what may
+// be in the log already.)
+
+import type { Env } from '../../../../../src/env/env.ts'
+import type { Connection, ConnectionHandlers, Network } from '../../../../../src/env/network.ts'
+import { APIS } from '../../../../../src/protocol/apis.ts'
+import { ErrorCode } from '../../../../../src/protocol/error-codes.ts'
+import { FrameSplitter } from '../../../../../src/protocol/frames.ts'
+import { decodeResponse } from '../../../../../src/protocol/requests.ts'
+
+const PRODUCE = APIS.Produce.key
+const FRAME_BYTES_MAX = 512 * 1024 * 1024
+
+type Report = (name: 'wire-order' | 'out-of-order', text: string) => void
+
+/** The same world, with a watch on every connection that is opened. */
+export function watchWire(env: Env, report: Report): Env {
+  const network: Network = {
+    listen: (address, onConnection, options) => env.network.listen(address, onConnection, options),
+    connect: async (address, options) => watched(await env.network.connect(address, options), report),
+  }
+  return { ...env, network }
+}
+
+interface Asked {
+  readonly key: number
+  readonly version: number
+  readonly correlationId: number
+  /** Counts the requests of the connection. */
+  readonly ordinal: number
+}
+
+function watched(connection: Connection, report: Report): Connection {
+  const asked: Asked[] = []
+  let count = 0
+  const refusals = new Refusals()
+  const where = `${connection.local.host}:${connection.local.port}`
+  const requests = new FrameSplitter({ frameBytesMax: FRAME_BYTES_MAX })
+  const answers = new FrameSplitter({ frameBytesMax: FRAME_BYTES_MAX })
+  const sent = (chunk: Uint8Array): void => {
+    for (const frame of requests.push(chunk)) {
+      const view = viewOf(frame)
+      const [key, version] = [view.getInt16(0), view.getInt16(2)]
+      asked.push({ key, version, correlationId: view.getInt32(4), ordinal: ++count })
+    }
+  }
+  const received = (chunk: Uint8Array): void => {
+    for (const frame of answers.push(chunk)) {
+      const correlationId = viewOf(frame).getInt32(0)
+      // acks=0 is never answered; that a Produce was one is deep inside it, so any unanswered one is passed over.
+      while (asked[0]?.key === PRODUCE && asked[0].correlationId !== correlationId) asked.shift()
+      const next = asked.shift()
+      if (next?.correlationId === correlationId) {
+        const early = next.key === PRODUCE ? refusals.earlyIn(next, frame, count) : undefined
+        if (early !== undefined) report('out-of-order', early)
+        continue
+      }
+      const wanted = next === undefined ? 'nothing' : `${next.correlationId} (API ${next.key})`
+      report('wire-order', `${where}: the answer to request ${correlationId} came where ${wanted} was next`)
+    }
+  }
+  return {
+    remote: connection.remote,
+    local: connection.local,
+    get pendingBytes() {
+      return connection.pendingBytes
+    },
+    start: (handlers: ConnectionHandlers) => {
+      const onData = (chunk: Uint8Array): void => {
+        received(chunk)
+        handlers.onData(chunk)
+      }
+      const onClose = handlers.onClose.bind(handlers)
+      const onDrain = handlers.onDrain?.bind(handlers)
+      connection.start({ onData, onClose, ...(onDrain === undefined ? {} : { onDrain }) })
+    },
+    write: (chunks) => {
+      for (const chunk of chunks) sent(chunk)
+      return connection.write(chunks)
+    },
+    pause: () => connection.pause(),
+    resume: () => connection.resume(),
+    close: () => connection.close(),
+    destroy: () => connection.destroy(),
+  }
+}
+
+const RETRIABLE: ReadonlySet<number> = new Set([
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+])
+
+/** What was on its way on one connection when a batch before it was refused for something that passes. */
+class Refusals {
+  /** By partition: the last request that was. */
+  readonly #followedTo = new Map<string, number>()
+
+  /** Says what came too early and was judged all the same; `sent` is the last request so far. */
+  earlyIn({ version, ordinal }: Asked, frame: Uint8Array, sent: number): string | undefined {
+    const { body } = decodeResponse(APIS.Produce, version, frame)
+    let early: string | undefined
+    for (const { name, topicId, partitionResponses } of body.responses) {
+      for (const { index, errorCode, errorMessage } of partitionResponses) {
+        const where = `${name || topicId}-${index}`
+        if (RETRIABLE.has(errorCode)) this.#followedTo.set(where, sent)
+        else if (errorCode !== ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+          this.#followedTo.delete(where)
+        } else if (ordinal <= (this.#followedTo.get(where) ?? 0)) {
+          early = `in ${where}: ${errorMessage ?? 'no message'}`
+        }
+      }
+    }
+    return early
+  }
+}
+
+function viewOf(frame: Uint8Array): DataView {
+  return new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
+}

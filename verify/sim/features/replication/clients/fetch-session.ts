@@ -1,0 +1,89 @@
+// A client that checks a fetch session against sessionless fetches. Within one leader epoch the high watermark and the log start
+// offset only grow, so a session must have reported at least what an earlier sessionless fetch saw.
+
+import { KafkaError, RequestError, throwIfError } from '../../../../../src/client/client-error.ts'
+import {
+  type FetchedPlace,
+  type FetchPlace,
+  FetchSession,
+  placeKey,
+} from '../../../../../src/client/consumer/fetch-session.ts'
+import { findOffsets } from '../../../../../src/client/partition-offsets.ts'
+import type { NetAddress } from '../../../../../src/env/network.ts'
+import { fetch } from '../../../../../src/protocol/messages/fetch.ts'
+import { type Client, pause, TOPIC } from '../workload.ts'
+
+const ROUNDS_PER_SESSION = 30
+
+export async function runSessionWatcher(client: Client): Promise<void> {
+  while (client.world.phase !== 'over') {
+    try {
+      await watchOneLeader(client)
+    } catch (error) {
+      // Leaders change and logs are trimmed. Other clients check that an error is justified.
+      if (!(error instanceof KafkaError || error instanceof RequestError)) throw error
+    }
+    await pause(client, 100)
+  }
+}
+
+async function watchOneLeader(client: Client): Promise<void> {
+  const { world, cluster, chance } = client
+  await cluster.refresh([TOPIC])
+  const node = cluster.leaderOf(TOPIC, chance.below(world.partitions))?.node
+  if (node === undefined) return
+  const places = await logEndsAt(client, node.id)
+  const session = new FetchSession(cluster, { node, lane: 'main' })
+  const reported = new Map<number, FetchedPlace>()
+  for (let round = 0; round < ROUNDS_PER_SESSION && world.phase !== 'over'; round++) {
+    // As Java's consumer does with a partition whose records it has buffered.
+    const wanted = new Map([...places].filter((_, i) => i === 0 || chance.chance(0.9)))
+    const seen = await fetchWithoutSession(client, node, [...wanted.values()])
+    const { partitions } = await session.fetch(wanted, {
+      fetchWaitMs: chance.pick([0, 0, 50]),
+      fetchBytesMin: chance.pick([1, 2_000]),
+      fetchBytesMax: 8_000,
+      partitionBytesMax: 4_000,
+    })
+    for (const fetched of partitions) {
+      throwIfError(fetched.errorCode, 'fetch')
+      reported.set(fetched.place.partition, fetched)
+      places.set(placeKey(fetched.place), { ...fetched.place, offset: fetched.highWatermark })
+    }
+    for (const { partitionIndex, highWatermark, logStartOffset } of seen) {
+      const last = reported.get(partitionIndex) ?? { highWatermark: -1, logStart: -1 }
+      if (last.highWatermark >= highWatermark && last.logStart >= logStartOffset) continue
+      const actual = `${TOPIC}-${partitionIndex} has offsets ${logStartOffset} to ${highWatermark}`
+      const text = `${actual}, but its session reported ${last.logStart} to ${last.highWatermark}`
+      return world.report({ name: 'stale-session', where: client.name, text })
+    }
+    world.progressed(client)
+    if (chance.chance(0.5)) await pause(client, chance.between(1, 400))
+  }
+}
+
+/** The ends of the partitions that the node leads. */
+async function logEndsAt({ cluster }: Client, nodeId: number): Promise<Map<string, FetchPlace>> {
+  const { topicId, partitions } = cluster.topic(TOPIC)!
+  const places = new Map<string, FetchPlace>()
+  for (const { partition, leader, leaderEpoch } of partitions) {
+    if (leader !== nodeId) continue
+    const [end] = await findOffsets(cluster, [{ topic: TOPIC, partition, at: 'end' }])
+    const place = { topicId, partition, leaderEpoch, offset: end?.offset ?? 0, lastEpoch: -1 }
+    places.set(placeKey(place), place)
+  }
+  return places
+}
+
+async function fetchWithoutSession({ cluster }: Client, node: NetAddress, places: FetchPlace[]) {
+  const connection = await cluster.connectionTo(node)
+  const { responses } = await connection.request(fetch, () => ({
+    maxWaitMs: 0,
+    minBytes: 0,
+    topics: places.map(({ topicId, partition, offset: fetchOffset, leaderEpoch: currentLeaderEpoch }) => ({
+      topicId,
+      partitions: [{ partition, fetchOffset, currentLeaderEpoch, partitionMaxBytes: 0 }],
+    })),
+  }))
+  return responses.flatMap(({ partitions }) => partitions)
+}

@@ -1,0 +1,116 @@
+// What the simulated producers do where librdkafka and Java's client do something else than Chronik's own.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { ProduceBatch } from '../../../../../src/client/producer/produce-batch.ts'
+import { Pipeline, type Manner } from './pipeline.ts'
+
+const PLACE = { topic: 'orders', partition: 0 } as const
+const IDENTITY = { producerId: 7, producerEpoch: 0 } as const
+
+class Line {
+  readonly pipeline: Pipeline
+  readonly lost: number[] = []
+  readonly written: number[] = []
+  readonly #batches: ProduceBatch[]
+
+  constructor(manner: Manner, count: number) {
+    this.pipeline = new Pipeline(PLACE, manner, { codec: 'none' })
+    this.#batches = Array.from({ length: count }, (_, ordinal) => {
+      const batch = new ProduceBatch({ ...PLACE, ordinal, createdMs: 0, deadlineMs: 100 })
+      const settle = { resolve: () => this.written.push(ordinal), reject: () => this.lost.push(ordinal) }
+      batch.append({ key: null, value: null, headers: [], timestampMs: 0 }, settle)
+      this.pipeline.add(batch)
+      return batch
+    })
+  }
+
+  batch(ordinal: number): ProduceBatch {
+    return this.#batches[ordinal]!
+  }
+
+  /** Sends all that may go to the node: "1@0.5" is batch 1 in epoch 0, with sequence 5. */
+  sendTo(node: number): string {
+    const sent: string[] = []
+    for (;;) {
+      const batch = this.pipeline.depart(0, node, IDENTITY)
+      if (batch === undefined) return sent.join(' ')
+      sent.push(`${batch.ordinal}@${batch.identity?.producerEpoch}.${batch.baseSequence}`)
+    }
+  }
+
+  refuse(...ordinals: readonly number[]): void {
+    for (const ordinal of ordinals) this.pipeline.retry(this.batch(ordinal), 0)
+  }
+
+  callMisplaced(...ordinals: readonly number[]): boolean[] {
+    return ordinals.map((ordinal) => this.pipeline.misplaced(this.batch(ordinal), 0))
+  }
+}
+
+test('five batches are in flight, whatever becomes of the first', () => {
+  const line = new Line('java', 7)
+  assert.equal(line.sendTo(1), '0@0.0 1@0.1 2@0.2 3@0.3 4@0.4')
+  line.pipeline.written(line.batch(0), 10)
+  assert.equal(line.sendTo(1), '5@0.5')
+})
+
+test('after a refusal librdkafka waits for all answers and sends everything again, Java’s client one by one', () => {
+  const [other, java] = [new Line('librdkafka', 3), new Line('java', 3)]
+  for (const line of [other, java]) {
+    line.sendTo(1)
+    line.refuse(0)
+  }
+  assert.deepEqual([other.sendTo(2), java.sendTo(2)], ['', '0@0.0'])
+  other.refuse(1, 2)
+  java.refuse(1, 2)
+  assert.deepEqual([other.sendTo(2), java.sendTo(2)], ['0@0.0 1@0.1 2@0.2', ''])
+  java.pipeline.written(java.batch(0), 10)
+  assert.equal(java.sendTo(2), '1@0.1')
+})
+
+test('out of order, librdkafka sends everything again in a new epoch, Java’s client only where it is the next', () => {
+  const [other, java] = [new Line('librdkafka', 3), new Line('java', 3)]
+  for (const line of [other, java]) {
+    line.sendTo(1)
+    line.refuse(0)
+    assert.deepEqual(line.callMisplaced(1, 2), [true, true])
+  }
+  assert.equal(other.sendTo(1), '0@1.0 1@1.1 2@1.2')
+  assert.equal(java.sendTo(1), '0@0.0')
+  assert.deepEqual(java.callMisplaced(0), [true])
+  assert.equal(java.sendTo(1), '0@1.0 1@1.1 2@1.2')
+})
+
+test('once a later batch is written, librdkafka takes what waits for written too, and Java’s client sends it again', () => {
+  const [other, java] = [new Line('librdkafka', 4), new Line('java', 4)]
+  for (const line of [other, java]) {
+    line.sendTo(1)
+    line.refuse(0, 1)
+    line.pipeline.written(line.batch(2), 12)
+    line.refuse(3)
+  }
+  assert.deepEqual([other.sendTo(1), java.sendTo(1)], ['3@0.3', '0@0.0'])
+  assert.deepEqual([other.written, java.written], [[0, 1, 2], [2]])
+})
+
+test('a gap of its own is not the product’s doing, and what may be written is not sent again then', () => {
+  const line = new Line('librdkafka', 4)
+  line.sendTo(1)
+  line.pipeline.giveUp(line.batch(0), 'too large')
+  line.batch(1).uncertain = true
+  line.refuse(1)
+  assert.deepEqual(line.callMisplaced(2, 3), [false, false])
+  assert.equal(line.sendTo(1), '2@1.0 3@1.1')
+  assert.deepEqual(line.lost, [0, 1])
+})
+
+test('Java’s client sends new batches to a new leader while the former one owes answers', () => {
+  const [other, java] = [new Line('librdkafka', 6), new Line('java', 6)]
+  for (const line of [other, java]) {
+    line.sendTo(1)
+    line.pipeline.written(line.batch(0), 10)
+  }
+  assert.deepEqual([other.sendTo(2), java.sendTo(2)], ['', '5@0.5'])
+  assert.deepEqual(java.callMisplaced(5), [false])
+})

@@ -1,0 +1,144 @@
+// A simulated producer that treats its batches as librdkafka or Java's client does (`pipeline.ts`), where Chronik's own client is more
+// careful. So whatever a node wrongly answers does what it would do to users: their records stand in the log twice, or in another order.
+
+import type { Timer } from '../../../../../src/env/env.ts'
+import { ProduceBatch, type Produced } from '../../../../../src/client/producer/produce-batch.ts'
+import { ProduceSender, type SendOutcome } from '../../../../../src/client/producer/produce-sender.ts'
+import { IdentitySource } from '../../../../../src/client/producer/producer-identity.ts'
+import type { ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
+import type { ProducerRecord } from '../../../../../src/client/producer/producer-placement.ts'
+import { Pipeline, type Manner } from './pipeline.ts'
+import { attempt, type Client } from '../workload.ts'
+
+/** How often it looks again at what can't go yet. */
+const LOOK_MS = 20
+/** So many records share a batch at most, so that several batches of a partition are in flight. */
+const RECORDS_MAX = 2
+
+export class PipeliningProducer {
+  readonly #client: Client
+  readonly #options: ProducerOptions
+  readonly #manner: Manner
+  readonly #sender: ProduceSender
+  readonly #identity: IdentitySource
+  readonly #pipelines = new Map<string, Pipeline>()
+  readonly #open = new Map<Pipeline, ProduceBatch>()
+  #nextOrdinal = 0
+  #wake: Timer | undefined
+  #refreshing = false
+  #whenEmpty: (() => void) | undefined
+
+  constructor(client: Client, options: ProducerOptions, manner: Manner) {
+    this.#client = client
+    this.#options = options
+    this.#manner = manner
+    // As it would for producers without sequences, the sender waits for an answer even where others lead by now.
+    this.#sender = new ProduceSender(client.cluster, { ...options, idempotent: false })
+    this.#identity = new IdentitySource(client.cluster, options, {
+      changed: () => this.#pump(),
+      refused: (error) => {
+        throw error
+      },
+    })
+  }
+
+  send({ topic, partition = 0, key, value }: ProducerRecord): Promise<Produced> {
+    const { clock, timers } = this.#client.env
+    const pipeline = this.#pipelineOf(topic, partition)
+    let batch = this.#open.get(pipeline)
+    if (batch === undefined || batch.count >= RECORDS_MAX) {
+      const createdMs = clock.monotonicMs()
+      const deadlineMs = createdMs + this.#options.deliveryTimeoutMs
+      const ordinal = this.#nextOrdinal++
+      batch = new ProduceBatch({ topic, partition, ordinal, createdMs, deadlineMs })
+      this.#open.set(pipeline, batch)
+      pipeline.add(batch)
+      timers.soon(() => this.#pump())
+    }
+    const record = { key, value, headers: [], timestampMs: clock.nowMs() }
+    return new Promise((resolve, reject) => batch.append(record, { resolve, reject }))
+  }
+
+  /** Resolves when every record is settled, well or not. */
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#whenEmpty = resolve
+      this.#pump()
+    })
+  }
+
+  #pipelineOf(topic: string, partition: number): Pipeline {
+    const key = `${topic} ${partition}`
+    const known = this.#pipelines.get(key)
+    if (known !== undefined) return known
+    const pipeline = new Pipeline({ topic, partition }, this.#manner, this.#options)
+    this.#pipelines.set(key, pipeline)
+    return pipeline
+  }
+
+  #pump(): void {
+    const nowMs = this.#client.env.clock.monotonicMs()
+    this.#open.clear()
+    for (const pipeline of this.#pipelines.values()) {
+      pipeline.giveUpExpired(nowMs)
+      if (pipeline.hasWaiting) this.#send(pipeline, nowMs)
+    }
+    const pipelines = [...this.#pipelines.values()]
+    if (pipelines.every(({ isEmpty }) => isEmpty)) this.#whenEmpty?.()
+    else if (this.#wake === undefined && pipelines.some(({ hasWaiting }) => hasWaiting)) {
+      this.#wake = this.#client.env.timers.after(LOOK_MS, () => {
+        this.#wake = undefined
+        this.#pump()
+      })
+    }
+  }
+
+  #send(pipeline: Pipeline, nowMs: number): void {
+    const { topic, partition } = pipeline
+    const leader = this.#client.cluster.leaderOf(topic, partition)
+    const identity = this.#identity.current()
+    if (leader === undefined) this.#refresh(topic)
+    if (leader === undefined || identity === undefined) return
+    for (;;) {
+      const batch = pipeline.depart(nowMs, leader.node.id, identity)
+      if (batch === undefined) return
+      this.#sender.reserve(batch)
+      this.#sender.send([batch], (_, outcome) => this.#settle(pipeline, batch, outcome))
+    }
+  }
+
+  #refresh(topic: string): void {
+    if (this.#refreshing) return
+    this.#refreshing = true
+    void attempt(this.#client, () => this.#client.cluster.refresh([topic])).then(() => {
+      this.#refreshing = false
+      this.#pump()
+    })
+  }
+
+  #settle(pipeline: Pipeline, batch: ProduceBatch, outcome: SendOutcome): void {
+    const { env, world, name } = this.#client
+    const { retryBackoffMs } = this.#options
+    const againMs = env.clock.monotonicMs() + retryBackoffMs * (0.8 + 0.4 * env.random.float())
+    switch (outcome.kind) {
+      case 'written':
+        pipeline.written(batch, outcome.baseOffset)
+        break
+      case 'retry':
+        batch.uncertain ||= outcome.uncertain
+        batch.lastFault = outcome.message
+        pipeline.retry(batch, againMs)
+        if (outcome.refreshLeader) this.#refresh(pipeline.topic)
+        break
+      case 'sequence':
+        if (!pipeline.misplaced(batch, againMs)) break
+        world.report({ name: 'out-of-order', where: name, text: outcome.message })
+        break
+      case 'fail':
+        batch.uncertain ||= outcome.uncertain
+        pipeline.giveUp(batch, outcome.message)
+        break
+    }
+    env.timers.soon(() => this.#pump())
+  }
+}

@@ -1,0 +1,44 @@
+// What the simulated clients send: every record has a token of its own, and its content follows from nothing else that a
+// reader would have to know, so that a reader can tell whose it is and whether it is whole.
+
+import { crcOf } from '../../../../../src/chaos/history/tokens.ts'
+import type { Prng } from '../../../../../src/env/sim/prng.ts'
+
+const encoder = new TextEncoder()
+const NOISE_BYTES = 64 * 1024
+
+export interface Content {
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array
+  readonly crc: number
+}
+
+export class ContentMaker {
+  readonly #chance: Prng
+  readonly #noise: Uint8Array
+
+  constructor(chance: Prng) {
+    this.#chance = chance
+    const words = new Uint32Array(NOISE_BYTES / 4)
+    for (let i = 0; i < words.length; i++) words[i] = chance.next()
+    this.#noise = new Uint8Array(words.buffer)
+  }
+
+  make(token: string, bytes: number): Content {
+    const head = encoder.encode(`${token}\n`)
+    const value = new Uint8Array(Math.max(head.length, bytes))
+    value.set(head)
+    // Half of them compress well, half don't at all.
+    if (this.#chance.chance(0.5)) value.fill(97 + this.#chance.below(26), head.length)
+    else {
+      for (let at = head.length; at < value.length;) {
+        const from = this.#chance.below(NOISE_BYTES)
+        const piece = this.#noise.subarray(from, from + value.length - at)
+        value.set(piece, at)
+        at += piece.length
+      }
+    }
+    const key = this.#chance.chance(0.7) ? encoder.encode(token) : null
+    return { key, value, crc: crcOf(key, value) }
+  }
+}

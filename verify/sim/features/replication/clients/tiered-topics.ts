@@ -1,0 +1,75 @@
+// A client that writes much to topics whose older records go into the bucket, and sends again what went from every disk. Some of them
+// expire, some topics are tiered no longer after a while, and some are deleted.
+
+import { alterConfig } from '../../../../../src/client/admin/configs.ts'
+import { tieredConfigs } from '../../../cluster/bucket.ts'
+import { createWith, removeTopic } from './recreated-topics.ts'
+import { makeProducer, produce } from './producers.ts'
+import { identity, isOn, sendAndResend } from './late-retries.ts'
+import { attempt, pause, type Client } from '../workload.ts'
+
+const PLAN = { acks: 'all', idempotent: true, codec: 'none', lingerMs: 0 } as const
+
+interface Place {
+  readonly topic: string
+  readonly incarnation: string
+}
+
+export async function runAger(client: Client): Promise<void> {
+  const { chance, world } = client
+  for (let serial = 0; isOn(client); serial++) {
+    const topic = `${client.name}-topic-${serial}`
+    const expires = chance.chance(0.3)
+    const incarnation = await createWith(client, topic, {
+      partitions: 1,
+      segmentBytes: '4096',
+      replicationFactor: Math.min(3, world.plan.nodes),
+      configs: {
+        ...tieredConfigs(chance),
+        ...(expires ? chance.pick([{ 'retention.bytes': '20000' }, { 'retention.ms': '700' }]) : {}),
+      },
+    })
+    const producerId = await identity(client)
+    if (incarnation !== undefined && producerId !== undefined) {
+      if (expires) world.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
+      const place = { topic, incarnation }
+      const resending = { over: false }
+      const others = Promise.all([fill(client, place, resending), endTiering(client, place, resending)])
+      await sendAndResend(client, { ...place, producerId, trimmed: 0.1 })
+      resending.over = true
+      await others
+      if (isOn(client) && chance.chance(0.4)) await removeTopic(client, topic, incarnation)
+    }
+    await pause(client, chance.between(50, 500))
+  }
+}
+
+/** So that segments come to their end. */
+async function fill(client: Client, place: Place, until: { readonly over: boolean }): Promise<void> {
+  const { chance } = client
+  // Another process to whoever reads the history: it does not wait for what is sent again at the same time.
+  const filler = { ...client, name: `${client.name}-filler` }
+  const producer = makeProducer(client, PLAN)
+  for (let serial = 0; isOn(client) && !until.over; serial++) {
+    const token = `${place.incarnation}/${filler.name}/${serial}`
+    const record = { ...place, partition: 0, token, bytes: chance.between(100, 3_000) }
+    await produce(filler, producer, PLAN, [record])
+    await pause(client, chance.between(10, 60))
+  }
+  await producer.close()
+}
+
+/** What is in the bucket alone goes with that. */
+async function endTiering(
+  client: Client,
+  { topic, incarnation }: Place,
+  until: { readonly over: boolean },
+): Promise<void> {
+  const { chance, cluster, world } = client
+  if (!chance.chance(0.3)) return
+  await pause(client, chance.between(200, 3_000))
+  if (!isOn(client) || until.over) return
+  world.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
+  const configs = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
+  await attempt(client, () => alterConfig(cluster, { type: 'topic', name: topic }, configs))
+}

@@ -1,0 +1,40 @@
+// Two nodes lose their disks at once, so that partitions lose most of their replicas, and the metadata too where there are three nodes.
+// An operator accepts that. All replicas were alike before, so one of each partition still holds everything: nothing may be missing.
+
+import type { SimNode } from '../../cluster/node.ts'
+import { isSettled, type Replicas } from './checks/convergence.ts'
+
+/** Virtual time in which all nodes must be whole again. */
+const ACCEPT_MS_MAX = 60_000
+const LOOK_EVERY_MS = 500
+
+export async function loseTwoDisks(all: Replicas): Promise<void> {
+  const { nodes, world } = all
+  const { simulation } = world
+  const chance = simulation.chance.split('loss')
+  const asked = chance.pick(nodes)
+  const others = nodes.filter((node) => node !== asked)
+  const first = chance.pick(others)
+  const second = chance.pick(others.filter((node) => node !== first))
+  for (const node of [first, second]) {
+    node.newDisk()
+    for (let kills = chance.below(3); kills > 0; kills--) {
+      simulation.after(chance.between(1, 4_000), () => node.kill())
+    }
+  }
+  await simulation.settle(acceptLosses(all, asked), { withinMs: ACCEPT_MS_MAX })
+}
+
+/** As an operator does, who accepts what the node shows until everything is whole. */
+async function acceptLosses(all: Replicas, asked: SimNode): Promise<void> {
+  const { simulation } = all.world
+  do {
+    await new Promise<void>((resolve) => simulation.after(LOOK_EVERY_MS, resolve))
+    const found = await asked.losses?.losses()
+    const newDisks = found?.newDisks ?? []
+    const partitions = found?.partitions.filter(({ why }) => why === null) ?? []
+    if (newDisks.length + partitions.length > 0) {
+      await asked.losses?.acceptLoss({ newDisks, partitions })
+    }
+  } while (!isSettled(all))
+}

@@ -1,0 +1,197 @@
+// Three machines with shards in the simulation: they grow, crash, restart at the same moment and lose a disk.
+//   node verify/sim/features/shards/feature.ts [--seeds 5] [--seed 1] [--log] [--finds-bugs]
+
+import assert from 'node:assert/strict'
+import { mock } from 'node:test'
+import { ShardNode } from '../../../../src/cli/shards/shard-node.ts'
+import { createTopic } from '../../../../src/client/admin/topics.ts'
+import { Cluster } from '../../../../src/client/cluster.ts'
+import { Producer } from '../../../../src/client/producer/producer.ts'
+import { StopOrder } from '../../../../src/peers/stop-order.ts'
+import { Simulation } from '../../../../src/env/sim/simulation.ts'
+import { commandLine } from '../../../../tools/command-line.ts'
+import { FOUNDERS, kafkaOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
+
+const { values: options } = commandLine(import.meta.filename, {
+  options: {
+    seeds: { type: 'string', default: '5' },
+    seed: { type: 'string', default: '1' },
+    'finds-bugs': { type: 'boolean', default: false },
+    log: { type: 'boolean', default: false },
+  },
+})
+
+const SHARDS = 3
+const PARTITIONS = 9
+/** A shutdown that runs into its timeout fails the run. */
+const STEP_MS_MAX = STOP_WAIT_MS / 2
+
+class Scenario {
+  readonly #simulation: Simulation
+  readonly #machines: readonly SimMachine[]
+  readonly #client: Cluster
+  /** Records per partition. */
+  #acknowledged = 0
+
+  constructor(seed: number) {
+    this.#simulation = new Simulation(seed, options.log ? { log: console.log } : {})
+    this.#machines = FOUNDERS.map((id) => new SimMachine(this.#simulation, id))
+    this.#client = new Cluster(this.#simulation.host('client').boot(), { bootstrap: FOUNDERS.map(kafkaOf) })
+  }
+
+  async run(): Promise<void> {
+    await this.#finish('the start', Promise.all(this.#machines.map((one) => one.start(2))))
+    await this.#finish('the topic', createTopic(this.#client, { name: 't', partitions: PARTITIONS }))
+    await this.#check()
+    for (const step of [this.#grow, this.#crash, this.#restartTwo, this.#holdTogether, this.#loseDisk]) {
+      const { chance } = this.#simulation
+      const one = chance.pick(this.#machines)
+      await step.call(this, one, chance.pick(this.#machines.filter((other) => other !== one)))
+      await this.#check()
+    }
+    await this.#finish('the shutdown of all', Promise.all(this.#machines.map(({ supervisor }) => supervisor.leave())))
+  }
+
+  async #grow(one: SimMachine): Promise<void> {
+    await this.#finish('the stop', Promise.all(this.#machines.map(({ supervisor }) => supervisor.stop())))
+    await this.#finish('the start', Promise.all(this.#machines.map((each) => each.start(SHARDS))))
+    await this.#check()
+    const result = await this.#finish('the plan', one.nodes.get(0)!.admin.scaling.balance({ execute: true }))
+    assert.ok(result.ok, JSON.stringify(result))
+    await this.#check()
+    const used = new Set(partitionsOf(one).flatMap(({ replicas }) => replicas))
+    assert.equal(used.size, SHARDS * FOUNDERS.length, 'balancing fills the new shards')
+  }
+
+  async #crash(): Promise<void> {
+    const { chance } = this.#simulation
+    for (let i = 0; i < 6; i++) {
+      chance.pick(this.#machines).crash(chance.below(SHARDS))
+      await this.#pass(chance.below(500))
+    }
+  }
+
+  async #restartTwo(...machines: SimMachine[]): Promise<void> {
+    const restarts = machines.map(async (machine) => {
+      await machine.supervisor.leave()
+      const others = this.#machines.filter((other) => other !== machine)
+      assert.ok(
+        others.every(({ nodes }) => nodes.size > 0),
+        'two machines stop at once',
+      )
+      assert.equal(leadershipsOf(machine), 0, 'a machine stops while it leads')
+      await machine.supervisor.stop()
+      await new Promise<void>((resolve) => this.#simulation.after(3_000, resolve))
+      await machine.start(SHARDS)
+    })
+    await this.#finish('the restart of two machines', Promise.all(restarts))
+  }
+
+  /** While a shard of `other` is missing, some shards of `one` are needed, and none may hand over. */
+  async #holdTogether(one: SimMachine, other: SimMachine): Promise<void> {
+    await this.#finish('the stop', other.supervisor.stop())
+    await this.#finish('the start', other.start(SHARDS - 1))
+    const handovers = mock.method(StopOrder.prototype, 'leave').mock
+    const left = one.supervisor.leave()
+    await this.#pass(4_000)
+    handovers.restore()
+    assert.equal(handovers.callCount(), 0, 'a machine hands over while it is needed')
+    await this.#finish('the stop', other.supervisor.stop())
+    await this.#finish('the shutdown', Promise.all([other.start(SHARDS), left]))
+    await this.#finish('the stop', one.supervisor.stop())
+    await this.#finish('the start', one.start(SHARDS))
+  }
+
+  /** Follows the advice of the error messages. */
+  async #loseDisk(one: SimMachine): Promise<void> {
+    await this.#finish('the stop', one.supervisor.stop())
+    one.loseDisk()
+    let lost: string | undefined
+    for (const expected of [1, SHARDS]) {
+      const refusal = await this.#finish(
+        'the refusal',
+        one.start(SHARDS, lost).then(() => 'it started', String),
+      )
+      lost = refusal.match(/(?<=--lost-directory )[^\s:]+/g)?.at(-1)
+      assert.equal(lost?.split(',').length, expected, refusal)
+    }
+    await this.#finish('the replacement', one.start(SHARDS, lost))
+  }
+
+  /** Writes to every partition, and waits until each machine has exactly one complete replica of each. */
+  async #check(): Promise<void> {
+    await this.#pass(1_000)
+    const producer = new Producer(this.#client)
+    const sent = Array.from({ length: PARTITIONS }, (_, partition) =>
+      producer.send({ topic: 't', partition, key: null, value: new Uint8Array(1) }),
+    )
+    await this.#finish('the writes', Promise.all(sent))
+    this.#acknowledged++
+    for (let waitedMs = 0; !this.#machines.every((one) => this.#isComplete(one)); waitedMs += 500) {
+      assert.ok(waitedMs < STEP_MS_MAX, 'a machine lacks records')
+      await this.#pass(500)
+    }
+    const { nodes } = this.#machines[0]!.nodes.get(0)!.admin.view()
+    const voters = nodes.filter(({ role }) => role === 'voter').map(({ machine }) => Number(machine))
+    assert.deepEqual(
+      voters.toSorted((a, b) => a - b),
+      FOUNDERS,
+    )
+  }
+
+  #isComplete({ supervisor, nodes }: SimMachine): boolean {
+    const admins = [...nodes.values()].map(({ admin }) => admin)
+    const held = admins.flatMap((admin) => admin.partitionsOf('t')).filter(({ logEnd }) => logEnd !== null)
+    return (
+      supervisor.readiness().ready &&
+      admins.every((admin) => admin.view().suspects === undefined) &&
+      held.length === PARTITIONS &&
+      new Set(held.map(({ partition }) => partition)).size === PARTITIONS &&
+      held.every((one) => one.highWatermark === this.#acknowledged && one.reassignment === undefined)
+    )
+  }
+
+  async #finish<T>(what: string, work: Promise<T>): Promise<T> {
+    let isSettled = false
+    void Promise.allSettled([work]).then(() => (isSettled = true))
+    await this.#simulation.run({ untilMs: this.#simulation.nowMs + STEP_MS_MAX, until: () => isSettled })
+    assert.ok(isSettled, `${what} does not finish`)
+    return work
+  }
+
+  async #pass(ms: number): Promise<void> {
+    await this.#simulation.run({ untilMs: this.#simulation.nowMs + ms })
+  }
+}
+
+const partitionsOf = ({ nodes }: SimMachine) => nodes.get(0)!.admin.partitionsOf('t')
+
+const leadershipsOf = ({ nodes }: SimMachine): number =>
+  [...nodes.values()].flatMap(({ nodeId, admin }) => admin.partitionsOf('t').filter(({ leader }) => leader === nodeId))
+    .length
+
+async function runSeeds(first: number, count: number): Promise<void> {
+  for (let seed = first; seed < first + count; seed++) {
+    await new Scenario(seed).run().catch((cause: unknown) => {
+      throw new Error(`${String(cause)}\nnode verify/sim/features/shards/feature.ts --seeds 1 --seed ${seed} --log`, {
+        cause,
+      })
+    })
+  }
+}
+
+await runSeeds(Number(options.seed), Number(options.seeds))
+console.log(`${options.seeds} seeds passed`)
+
+const PLANTED_SEEDS_MAX = 30
+const PLANTED = [
+  { method: 'agreeOnTurn', symptom: /the restart of two machines does not finish/ },
+  { method: 'agreeOnStage', symptom: /hands over while it is needed/ },
+] as const
+
+for (const { method, symptom } of options['finds-bugs'] ? PLANTED : []) {
+  mock.method(ShardNode.prototype, method, (own: number) => own)
+  await assert.rejects(runSeeds(1, PLANTED_SEEDS_MAX), symptom)
+  mock.restoreAll()
+  console.log(`found the planted bug: shards skip ${method}`)
+}

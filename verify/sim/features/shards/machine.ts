@@ -1,0 +1,120 @@
+// A supervisor and its shards in the simulation. A simulated host runs one process, so each shard gets a host that is named by its ports.
+
+import type { Address } from '../../../../src/base/given-values.ts'
+import type { NodeOptions } from '../../../../src/cli/options/start.ts'
+import type { FromShard, ToShard } from '../../../../src/cli/shards/messages.ts'
+import { ShardNode } from '../../../../src/cli/shards/shard-node.ts'
+import { ShardSupervisor } from '../../../../src/cli/shards/supervisor.ts'
+import { optionsOf } from '../../../../src/cli/shards/testing/options.ts'
+import type { ChildExit } from '../../../../src/env/node/child-process.ts'
+import type { LinkedEvents, LinkedProcess } from '../../../../src/env/node/linked-process.ts'
+import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
+import type { Simulation } from '../../../../src/env/sim/simulation.ts'
+import type { Chronik } from '../../../../src/server/chronik.ts'
+import { SIM_SECRET } from '../../../../src/server/testing/sim-cluster.ts'
+
+export const FOUNDERS = [1, 2, 3]
+export const STOP_WAIT_MS = 120_000
+
+const hosted = <T extends Pick<Address, 'port'>>(at: T): T & Address => ({ ...at, host: `shard-${at.port % 100}` })
+export const kafkaOf = (machine: number): Address => hosted({ port: 9000 + 10 * machine })
+const raftOf = (machine: number): Address => hosted({ port: 9100 + 10 * machine })
+
+function onOwnHost(options: NodeOptions): NodeOptions {
+  const raft = hosted(options.cluster!.raft)
+  return {
+    ...options,
+    listeners: options.listeners.map(hosted),
+    cluster: { ...options.cluster, raft, advertisedRaft: raft },
+  }
+}
+
+export class SimMachine {
+  readonly id: number
+  /** Of the shards that serve, by index. */
+  readonly nodes = new Map<number, Chronik>()
+  readonly #simulation: Simulation
+  readonly #nodeIds = new Map<number, number>()
+  readonly #processes = new Map<number, LinkedProcess<ToShard>>()
+  #supervisor: ShardSupervisor | undefined
+
+  constructor(simulation: Simulation, id: number) {
+    this.#simulation = simulation
+    this.id = id
+  }
+
+  get supervisor(): ShardSupervisor {
+    return this.#supervisor!
+  }
+
+  async start(count: number, lostDirectory?: string): Promise<void> {
+    const host = this.#simulation.host(`supervisor-${this.id}`)
+    host.kill()
+    const sets = ['http=off', `node.id=${this.id}`, `chronik.stop.wait.ms=${STOP_WAIT_MS}`]
+    const peers = FOUNDERS.map((nodeId) => ({ nodeId, ...raftOf(nodeId) }))
+    const options = {
+      ...optionsOf(...sets),
+      listeners: [{ name: 'PLAINTEXT', ...kafkaOf(this.id) }],
+      cluster: {
+        raft: raftOf(this.id),
+        peers,
+        secret: SIM_SECRET,
+        ...(lostDirectory === undefined ? {} : { lostDirectory }),
+      },
+    }
+    this.#supervisor = new ShardSupervisor(
+      { env: host.boot(), spawn: (index, events) => this.#spawn(index, events) },
+      { options, count, isAuto: false, nodeIds: new Map(this.#nodeIds), container: undefined },
+    )
+    await this.#supervisor.started
+  }
+
+  crash(index: number): void {
+    this.#processes.get(index)?.kill()
+  }
+
+  /** While it is stopped. */
+  loseDisk(): void {
+    for (const index of this.#nodeIds.keys()) this.#hostOf(index).wipe()
+    this.#nodeIds.clear()
+  }
+
+  #hostOf(index: number): SimHost {
+    return this.#simulation.host(`shard-${10 * this.id + index}`)
+  }
+
+  #spawn(index: number, events: LinkedEvents<FromShard>): LinkedProcess<ToShard> {
+    const host = this.#hostOf(index)
+    const env = host.boot()
+    // Constant for a process, so its messages keep their order.
+    const latencyMs = 1 + this.#simulation.chance.below(50)
+    const later = (act: () => void): void => this.#simulation.after(latencyMs, act)
+    let isAlive = true
+    let shard: ShardNode | undefined
+    const end = (how: ChildExit): void => {
+      if (!isAlive) return
+      isAlive = false
+      host.kill()
+      this.nodes.delete(index)
+      later(() => events.onExit(how))
+    }
+    const receive = async (message: ToShard): Promise<void> => {
+      if (message.kind !== 'start') return shard?.receive(message)
+      shard = new ShardNode({ ...message.spec, options: onOwnHost(message.spec.options) }, env, {
+        send: (sent) => later(() => events.onMessage(sent)),
+        exit: (code) => end({ code, signal: null }),
+      })
+      const node = await shard.start()
+      if (node === undefined) return
+      this.nodes.set(index, node)
+      this.#nodeIds.set(index, node.nodeId)
+    }
+    const process: LinkedProcess<ToShard> = {
+      pid: undefined,
+      send: (message) => later(() => void (isAlive && receive(message))),
+      kill: () => end({ code: null, signal: 'SIGKILL' }),
+    }
+    this.#processes.set(index, process)
+    return process
+  }
+}

@@ -1,0 +1,108 @@
+// Planted errors of object storage: no record may fall between what the metadata says of the bucket, what is there, and what the disks
+// still have.
+
+import { asOffset } from '../../../../src/base/brand.ts'
+import type { SeenTierChange } from '../../../../src/controller/commands.ts'
+import { Controller } from '../../../../src/controller/controller.ts'
+import type { ObjectBody } from '../../../../src/objects/object-store.ts'
+import { S3Store } from '../../../../src/objects/s3-store.ts'
+import { Partition } from '../../../../src/partition/partition.ts'
+import { GuardedStore } from '../../../../src/tiering/guarded-store.ts'
+import { decodeManifest } from '../../../../src/tiering/manifest-codec.ts'
+import { TOPICS_FOLDER } from '../../../../src/tiering/object-names.ts'
+import { SegmentUpload } from '../../../../src/tiering/copy/segment-upload.ts'
+import { TierReader } from '../../../../src/tiering/read/tier-reader.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replace } from '../../world/replace.ts'
+
+export const TIER_BUGS: readonly Bug[] = [
+  {
+    name: 'released-before-copied',
+    what: 'a replica lets go of all that is closed and committed, whatever the bucket has of it',
+    nodes: 3,
+    needs: { tiers: true },
+    plant: () =>
+      replace(Partition.prototype, 'applyRetention', async (self, original) => {
+        const { log, isTiered } = self
+        const closed = log.segments().slice(0, -1)
+        const last = closed.findLast(({ endOffset }) => endOffset <= log.highWatermark)
+        if (isTiered && last !== undefined) await log.release(last.endOffset)
+        return original()
+      }),
+  },
+  {
+    name: 'listed-before-uploaded',
+    what: 'a manifest comes into force while what it lists is still on its way into the bucket',
+    nodes: 3,
+    needs: { tiers: true },
+    plant: () =>
+      replace(GuardedStore.prototype, 'put', (_self, original, [name, body]) => {
+        const written = original(name, body)
+        if (!name.endsWith('.extras')) return written
+        written.catch(() => {})
+        return Promise.resolve()
+      }),
+  },
+  {
+    name: 'stale-manifest-taken',
+    what: 'the metadata takes what an earlier leader asked for, after a later one has changed it',
+    nodes: 3,
+    needs: { tiers: true, faults: ['depose-leader', 'kill-leader'] },
+    plant: () => {
+      const asked = new Map<string, SeenTierChange>()
+      return replace(Controller.prototype, 'changeTiers', async (self, original, [changes]) => {
+        const results = await original(changes)
+        for (const change of changes) {
+          const late = asked.get(change.log)
+          asked.set(change.log, change)
+          const inForce = self.image.tiers.get(change.log)
+          if (late === undefined || late.epoch === change.epoch || inForce === undefined) continue
+          await original([{ ...late, epoch: inForce.epoch, before: inForce.manifest }])
+        }
+        return results
+      })
+    },
+  },
+  {
+    name: 'deleted-before-committed',
+    what: 'objects go as soon as a manifest is written that leaves them out, before it is in force',
+    nodes: 3,
+    needs: { tiers: true },
+    plant: () =>
+      replace(S3Store.prototype, 'put', async (self, original, [name, body]) => {
+        await original(name, body)
+        if (name.includes('/manifest-')) await self.delete(await garbageOf(name, body))
+      }),
+  },
+  {
+    name: 'unreadable-passed-over',
+    what: 'a reader goes on with later records where one read in 10 from the bucket fails',
+    nodes: 3,
+    needs: { tiers: true },
+    plant: (chance) =>
+      replace(TierReader.prototype, 'read', (self, original, [request]) => {
+        const next = asOffset(request.from + 5)
+        const isLast = next >= (self.state?.end.offset ?? 0)
+        return original(isLast || chance.below(10) > 0 ? request : { ...request, from: next })
+      }),
+  },
+  {
+    name: 'copied-from-another-begin',
+    what: 'a new leader, whose segments begin elsewhere, copies one whole although the bucket has its first records',
+    nodes: 3,
+    needs: { tiers: true, faults: ['kill-leader', 'depose-leader', 'rolling-restart'] },
+    plant: () =>
+      replace(SegmentUpload.prototype, 'run', async (_self, original, [part]) => {
+        const from = asOffset(part.of.baseOffset)
+        return { ...(await original({ ...part, from })), from: part.from }
+      }),
+  },
+]
+
+/** By their names in the bucket. */
+async function garbageOf(name: string, body: ObjectBody): Promise<string[]> {
+  const bytes = Buffer.concat(await body.read({ from: 0, to: body.bytes }))
+  const folder = name.slice(0, name.indexOf(TOPICS_FOLDER))
+  // A manifest knows its name within the cluster's folder, and refuses any other.
+  return decodeManifest(bytes, name.slice(folder.length)).garbage.map((one) => folder + one)
+}

@@ -1,0 +1,229 @@
+// Planted bugs of transactions: one for each anomaly that the checker reports, and those that Jepsen found in other brokers.
+
+import { asOffset, type Offset } from '../../../../src/base/brand.ts'
+import { OffsetOperations } from '../../../../src/groups/offset-operations.ts'
+import { Partition } from '../../../../src/partition/partition.ts'
+import { ProducerTracker } from '../../../../src/partition/producers/producer-tracker.ts'
+import { SequenceValidator } from '../../../../src/partition/producers/sequence-validator.ts'
+import { TransactionCleaner } from '../../../../src/partition/transactions/cleaner.ts'
+import { TransactionLedger } from '../../../../src/partition/transactions/ledger.ts'
+import { PartitionTransactions } from '../../../../src/partition/transactions/participant.ts'
+import { StableRecords } from '../../../../src/partition/transactions/stable-records.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
+import { NO_PRODUCER_ID } from '../../../../src/records/batch-header.ts'
+import type { AbortedRange } from '../../../../src/replicated-log/remote-log.ts'
+import { MarkerSender } from '../../../../src/transactions/marker-sender.ts'
+import { TransactionJoins } from '../../../../src/transactions/transaction-joins.ts'
+import { TransactionPartition } from '../../../../src/transactions/transaction-partition.ts'
+import type { Bug } from '../../world/bug.ts'
+import { replace, replaceGetter } from '../../world/replace.ts'
+
+const OFFSETS_TOPIC = '__consumer_offsets'
+const FAILOVERS = { faults: ['kill-leader', 'depose-leader'] } as const
+
+const OF_READS: readonly Bug[] = [
+  {
+    name: 'aborted-list-short',
+    what: 'a fetch lists only the aborted transactions that begin within it',
+    plant: () =>
+      replace(StableRecords.prototype, 'abortedIn', async (_self, original, [from, to]) =>
+        (await original(from, to)).filter(({ firstOffset }) => firstOffset >= from),
+      ),
+  },
+  {
+    name: 'aborted-list-long',
+    what: 'a fetch also lists transactions whose abort marker lies before it',
+    plant: () => {
+      const before = new WeakMap<Partition, readonly AbortedRange[]>()
+      return replace(Partition.prototype, 'fetch', (self, original, [request]) => {
+        const answer = original(request)
+        if (answer instanceof Promise || answer.aborted === undefined) return answer
+        if (answer.aborted.length > 0) before.set(self, answer.aborted)
+        const earlier = before.get(self)?.filter((one) => one.lastOffset < request.fetchOffset)
+        return { ...answer, aborted: [...(earlier ?? []), ...answer.aborted] }
+      })
+    },
+  },
+  {
+    name: 'lso-off-by-one',
+    what: 'the last stable offset lies after the first record of an open transaction',
+    plant: () =>
+      replace(TransactionLedger.prototype, 'lastStableOffset', (_self, original, [highWatermark]) =>
+        asOffset(Math.min(original(highWatermark) + 1, highWatermark)),
+      ),
+  },
+  {
+    name: 'lso-stale',
+    what: 'the last stable offset is sometimes one that was cached earlier',
+    plant: (chance) => {
+      const cached = new WeakMap<StableRecords, Offset | undefined>()
+      return replaceGetter(StableRecords.prototype, 'lastStableOffset', (self, original) => {
+        if (chance.chance(0.05)) cached.set(self, original())
+        return (chance.chance(0.1) ? cached.get(self) : undefined) ?? original()
+      })
+    },
+  },
+  {
+    name: 'lso-ignored',
+    what: 'read_committed reads up to the high watermark, so that transactions read from each other',
+    plant: () => replace(TransactionLedger.prototype, 'lastStableOffset', (_self, _original, [end]) => end),
+  },
+  {
+    name: 'snapshot-forgets-open',
+    what: 'a replica that loads a producer snapshot knows no open transaction, and leads with that state',
+    nodes: 1,
+    needs: { faults: ['rolling-restart'] },
+    plant: () =>
+      replace(TransactionLedger.prototype, 'restore', (_self, original, [image]) => original({ ...image, open: [] })),
+  },
+  {
+    name: 'new-leader-forgets-open',
+    what: 'a new leader answers as if no transaction were open',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(ProducerTracker.prototype, 'onRoleChanged', (self, original) => {
+        const { ledger } = self.state
+        ledger.restore({ ...ledger.image(), open: [] })
+        original()
+      }),
+  },
+  {
+    name: 'compaction-trusts-aborted',
+    what: 'compaction lets an aborted record replace a committed one',
+    plant: () => replace(TransactionCleaner.prototype, 'isAborted', () => false),
+  },
+]
+
+const OF_MARKERS: readonly Bug[] = [
+  {
+    name: 'marker-flipped',
+    what: 'one commit marker in 30 is written as an abort',
+    plant: (chance) =>
+      replace(PartitionTransactions.prototype, 'writeMarker', (_self, original, [marker]) =>
+        original({ ...marker, committed: marker.committed && chance.below(30) > 0 }),
+      ),
+  },
+  {
+    name: 'marker-ignored-in-epoch',
+    what: "a partition takes a marker with the epoch of its producer's previous marker for a repeat",
+    plant: () => {
+      const seen = new WeakMap<PartitionTransactions, Set<string>>()
+      return replace(PartitionTransactions.prototype, 'writeMarker', async (self, original, [marker]) => {
+        const key = `${marker.producerId} ${marker.producerEpoch}`
+        if (seen.get(self)?.has(key) === true) return ErrorCode.NONE
+        const errorCode = await original(marker)
+        if (errorCode === ErrorCode.NONE) seen.set(self, (seen.get(self) ?? new Set()).add(key))
+        return errorCode
+      })
+    },
+  },
+  {
+    name: 'late-marker-accepted',
+    what: 'a marker is not compared with the position of the latest join',
+    plant: () =>
+      replace(PartitionTransactions.prototype, 'writeMarker', (_self, original, [marker]) =>
+        original({ ...marker, position: { ...marker.position, offset: Infinity } }),
+      ),
+  },
+  {
+    name: 'marker-not-retried',
+    what: 'the coordinator completes a transaction without the markers that failed',
+    nodes: 3,
+    needs: FAILOVERS,
+    plant: () =>
+      replace(MarkerSender.prototype, 'send', (_self, original, [round]) => {
+        let attempts = 2 * round.remaining.size
+        return original({ ...round, isCurrent: () => attempts-- > 0 && round.isCurrent() })
+      }),
+  },
+  {
+    name: 'offsets-marked-first',
+    what: 'the marker for the offsets is written before those for the output',
+    nodes: 3,
+    needs: { faults: ['depose-leader', 'pause-leader', 'slow-node-link', 'disk-stall'] },
+    plant: () =>
+      replace(MarkerSender.prototype, 'send', async (_self, original, [round]) => {
+        const offsets = [...round.remaining].filter(({ topic }) => topic === OFFSETS_TOPIC)
+        await original({ ...round, remaining: new Set(offsets) })
+        await original(round)
+      }),
+  },
+]
+
+const OF_WRITES: readonly Bug[] = [
+  {
+    name: 'join-refusal-ignored',
+    what: 'a batch is appended although the coordinator says that its transaction is over',
+    plant: () =>
+      replace(TransactionJoins.prototype, 'join', async (_self, original, [join]) => {
+        const result = await original(join)
+        if (result.kind === 'joined' || result.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) return result
+        return { kind: 'joined' as const, position: { coordinatorEpoch: Infinity, offset: 0 } }
+      }),
+  },
+  {
+    name: 'txn-retry-written',
+    what: 'a retried transactional batch is appended again',
+    plant: () =>
+      replace(SequenceValidator.prototype, 'check', (_self, original, args) => {
+        const check = original(...args)
+        return check.kind === 'duplicate' ? { kind: 'next' as const } : check
+      }),
+  },
+  {
+    name: 'error-as-offset-zero',
+    what: 'a produce request that is refused is answered as a success, with offset 0',
+    plant: () =>
+      replace(Partition.prototype, 'produce', (self, original, args) => {
+        const result = original(...args)
+        if (result.kind === 'accepted' || !self.isLeader) return result
+        const at = { baseOffset: asOffset(0), end: self.log.logEnd }
+        return { kind: 'accepted' as const, ...at, logAppendTimeMs: -1, voters: undefined }
+      }),
+  },
+  {
+    name: 'fenced-commit-confirmed',
+    what: 'EndTxn of a fenced producer is answered as a success',
+    plant: () =>
+      replace(TransactionPartition.prototype, 'end', async (_self, original, [id, request, connectedAtMs]) => {
+        const result = await original(id, request, connectedAtMs)
+        const isRefused = result.errorCode === ErrorCode.PRODUCER_FENCED
+        return isRefused ? { errorCode: ErrorCode.NONE, producer: request } : result
+      }),
+  },
+  {
+    name: 'unknown-as-failure',
+    what: 'an EndTxn whose outcome is unknown is answered as if it had failed',
+    nodes: 3,
+    needs: { faults: ['node-reset', 'depose-leader', 'node-one-way', 'flaky-link'] },
+    plant: (chance) =>
+      replace(TransactionPartition.prototype, 'end', async (_self, original, args) => {
+        const result = await original(...args)
+        // As if the write had timed out just before it was committed.
+        const isUnknown = result.errorCode === ErrorCode.NOT_COORDINATOR || chance.chance(0.01)
+        return isUnknown ? { errorCode: ErrorCode.INVALID_TXN_STATE } : result
+      }),
+  },
+  {
+    name: 'pending-offsets-visible',
+    what: "a transaction's offsets count before its marker",
+    plant: () =>
+      replace(OffsetOperations.prototype, 'apply', (_self, original, [record]) => original(record, NO_PRODUCER_ID)),
+  },
+  {
+    name: 'unstable-offset-served',
+    what: 'OffsetFetch with require_stable does not wait for a pending offset',
+    plant: () => replace(OffsetOperations.prototype, 'isUnstable', () => false),
+  },
+  {
+    name: 'live-transaction-orphaned',
+    what: 'the coordinator tells the orphan finder that it does not hold a transaction that it holds',
+    plant: () => replace(TransactionPartition.prototype, 'inquire', () => ErrorCode.TRANSACTIONAL_ID_NOT_FOUND),
+  },
+]
+
+export const TRANSACTION_BUGS: readonly Bug[] = [...OF_READS, ...OF_MARKERS, ...OF_WRITES].map((bug): Bug => ({
+  ...bug,
+  mode: 'transactions',
+}))

@@ -1,0 +1,47 @@
+// What the transaction simulation does inside the partitions: it repeats old markers at the worst moment, and watches the orphan finder.
+
+import { PartitionTransactions } from '../../../../src/partition/transactions/participant.ts'
+import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
+import { producerIdAt } from '../../../../src/records/batch-header.ts'
+import type { TransactionMarker } from '../../../../src/replicated-log/transaction-ports.ts'
+import { replace } from '../../world/replace.ts'
+import type { WorkloadWorld } from '../../world/world.ts'
+
+const LATE_SHARE = 0.1
+
+/**
+ * A marker whose RPC timed out is sent again, and the first copy may arrive at any later time. The simulated network rarely delays one
+ * for long enough, so here a copy arrives just after a later batch of its producer. Returns what undoes this.
+ */
+export function repeatMarkersLate(world: WorkloadWorld): (() => void)[] {
+  const chance = world.simulation.chance.split('late markers')
+  const received = new WeakMap<PartitionTransactions, Set<TransactionMarker>>()
+  return [
+    replace(PartitionTransactions.prototype, 'writeMarker', (self, original, [marker]) => {
+      received.set(self, (received.get(self) ?? new Set()).add(marker))
+      return original(marker)
+    }),
+    replace(PartitionTransactions.prototype, 'admit', (self, original, [batch, join]) => {
+      const refusal = original(batch, join)
+      if (refusal !== undefined || !world.isFaulty || !chance.chance(LATE_SHARE)) return refusal
+      const producerId = producerIdAt(batch, 0)
+      const earlier = [...(received.get(self) ?? [])].filter((one) => one.producerId === producerId)
+      if (earlier.length === 0) return undefined
+      world.count('late markers')
+      void Promise.resolve(chance.pick(earlier.slice(-2))).then((marker) => self.writeMarker(marker))
+      return undefined
+    }),
+  ]
+}
+
+/** Only a loss of data explains an orphan, and the orphan finder would hide any other cause from the checker. */
+export function forbidOrphans(world: WorkloadWorld): () => void {
+  return replace(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
+    const errorCode = await original(orphan)
+    if (errorCode !== ErrorCode.NONE) return errorCode
+    const where = `producer ${orphan.producerId}, epoch ${orphan.producerEpoch}`
+    const text = `the orphan finder aborted its transaction at offset ${orphan.firstOffset}`
+    world.report({ name: 'hanging-transaction', where, text })
+    return errorCode
+  })
+}

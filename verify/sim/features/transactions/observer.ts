@@ -1,0 +1,88 @@
+// The topics of the transaction workload, and the reads that go into its history.
+
+import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
+import { type Client, nameOf, type Place } from '../../client/client.ts'
+import { type Fetched, fetchOnce, offsetOf } from '../../client/fetch.ts'
+import type { History, OffsetRead } from './history.ts'
+
+/** Each is consumed by one transactional id, and written to by all, so that reads could form a cycle. */
+export const INPUTS: readonly Place[] = [0, 1].map((partition) => ({ topic: 'events', partition }))
+/** Has one record for each input record. */
+export const OUTPUT: Place = { topic: 'output', partition: 0 }
+/** Compacted. */
+export const TABLE: Place = { topic: 'table', partition: 0 }
+export const GROUP = 'processors'
+const CHASES_MAX = 10
+
+/** One read_committed fetch, often so small that it ends inside a transaction. */
+export async function readCommitted(
+  client: Client,
+  history: History,
+  place: Place,
+  { from, maxWaitMs = 0 }: { readonly from: number; readonly maxWaitMs?: number },
+): Promise<Fetched | 'trimmed' | undefined> {
+  const maxBytes = client.misbehaves(0.4) ? client.chance.pick([1, 1_500]) : 1 << 20
+  const fetched = await fetchOnce(client, place, { from, isolation: 'committed', maxBytes, maxWaitMs })
+  if (typeof fetched !== 'object') return fetched
+  const { entries, nextOffset, lastStableOffset, highWatermark } = fetched
+  history.reads.push({
+    partition: nameOf(place),
+    reader: client.name,
+    atMs: client.world.nowMs,
+    from,
+    entries,
+    nextOffset,
+    lastStableOffset,
+    highWatermark,
+  })
+  return fetched
+}
+
+export async function readStableOffset(client: Client, history: History, place: Place): Promise<number> {
+  const sentMs = client.world.nowMs
+  const offset = await offsetOf(client, place, 'stable')
+  history.stableOffsets.push({ partition: nameOf(place), offset, sentMs, atMs: client.world.nowMs })
+  return offset
+}
+
+/** Retries until the group's offset is known; with `requireStable`, until no transaction has one pending. */
+export async function readOffset(client: Client, place: Place, requireStable: boolean): Promise<OffsetRead> {
+  const sentMs = client.world.nowMs
+  const topics = [{ name: place.topic, partitionIndexes: [place.partition] }]
+  const response = await client.insist(offsetFetch, {
+    to: { group: GROUP },
+    version: 7,
+    body: { groupId: GROUP, topics, requireStable },
+    errorOf: (answer) => answer.errorCode || answer.topics[0]!.partitions[0]!.errorCode,
+  })
+  const { committedOffset: offset, metadata } = response.topics[0]!.partitions[0]!
+  return { partition: nameOf(place), offset, transaction: metadata ?? '', requireStable, sentMs }
+}
+
+/** Looks at the output as soon as the offset of a transaction that has just committed is visible. */
+export async function chaseOffset(client: Client, history: History, place: Place, transaction: string): Promise<void> {
+  for (let attempt = 0; attempt < CHASES_MAX; attempt++) {
+    const read = await readOffset(client, place, false)
+    if (read.transaction === transaction) {
+      history.offsets.push({ ...read, outputEnd: await offsetOf(client, OUTPUT, 'end') })
+      return
+    }
+    await client.sleep(attempt)
+  }
+}
+
+/** Reads anywhere, as new consumers would: at the tail, in old segments, in the bucket, and from the middle of a transaction. */
+export async function runObserver(client: Client, history: History): Promise<void> {
+  const { world, chance } = client
+  while (world.phase !== 'ending') {
+    const place = chance.pick([...INPUTS, OUTPUT, TABLE])
+    const stable = await readStableOffset(client, history, place)
+    const from = chance.chance(0.5) ? chance.between(0, stable) : Math.max(0, stable - chance.below(3))
+    await readCommitted(client, history, place, { from, maxWaitMs: chance.pick([0, 50]) })
+    if (chance.chance(0.4)) {
+      const read = await readOffset(client, chance.pick(INPUTS), false)
+      history.offsets.push({ ...read, outputEnd: await offsetOf(client, OUTPUT, 'end') })
+    }
+    await client.sleep(chance.between(10, 150) * world.plan.leisure)
+  }
+}

@@ -1,0 +1,233 @@
+// What must hold between the metadata, the bucket and the disks at every moment: what a manifest in force lists is there, no replica lets
+// go of more than that, and in the end nothing is left that nothing leads to.
+
+import { asLogId, type LogId } from '../../../src/base/brand.ts'
+import type { TierState } from '../../../src/base/tier-state.ts'
+import type { MetadataImage } from '../../../src/controller/metadata/metadata-image.ts'
+import type { MetadataView } from '../../../src/controller/metadata/metadata-view.ts'
+import { PROBE_FOLDER } from '../../../src/objects/checked-store.ts'
+import type { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
+import { baseOffsetAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../../src/records/batch-header.ts'
+import { LEASE_FOLDER } from '../../../src/tiering/fence/lease-markers.ts'
+import { decodeManifest, decodePage } from '../../../src/tiering/manifest-codec.ts'
+import type { Manifest, TieredSegment } from '../../../src/tiering/manifest.ts'
+import { isManifest, tieredPartitionOf } from '../../../src/tiering/object-names.ts'
+import type { Invariants } from './raft.ts'
+import type { SimNode } from '../cluster/node.ts'
+import type { Problem } from '../world/problems.ts'
+import type { World } from '../features/replication/workload.ts'
+
+interface InForce {
+  readonly state: TierState
+  readonly segments: readonly TieredSegment[]
+  /** What the manifest leads to. */
+  readonly objects: ReadonlySet<string>
+}
+
+type Alive = (node: number, start: number) => boolean
+
+export class TierWatch {
+  readonly #store: SimS3
+  readonly #invariants: Invariants
+  readonly #report: (problem: Problem) => void
+  /** The newest that any node has applied. */
+  #image: MetadataImage | undefined
+  readonly #inForce = new Map<LogId, InForce>()
+  readonly #everTieredTopics = new Set<string>()
+  /** Topics that had a manifest in the bucket when a node started, so that its uploader may have forgotten it. */
+  readonly #interruptedTopics = new Set<string>()
+
+  constructor(store: SimS3, invariants: Invariants, report: (problem: Problem) => void) {
+    this.#store = store
+    this.#invariants = invariants
+    this.#report = report
+    const { objects } = store.server
+    const remove = objects.delete.bind(objects)
+    objects.delete = (key) => {
+      this.#onDeleted(key)
+      return remove(key)
+    }
+  }
+
+  /** How many segments the manifests in force list. */
+  get segments(): number {
+    return [...this.#inForce.values()].reduce((sum, { segments }) => sum + segments.length, 0)
+  }
+
+  /** Called at each start of a node. */
+  follow(metadata: Pick<MetadataView, 'image' | 'onChange'>): void {
+    for (const key of this.#store.server.objects.keys()) {
+      if (isManifest(key)) this.#interruptedTopics.add(key.split('/')[2]!)
+    }
+    this.#take(metadata.image)
+    metadata.onChange(({ image }) => this.#take(image))
+  }
+
+  #take(image: MetadataImage): void {
+    if (image.offset <= (this.#image?.offset ?? -1)) return
+    this.#image = image
+    for (const log of this.#inForce.keys()) if (!image.tiers.has(log)) this.#inForce.delete(log)
+    for (const [log, state] of image.tiers) {
+      this.#everTieredTopics.add(tieredPartitionOf(log).topicId)
+      if (this.#inForce.get(log)?.state.manifest === state.manifest) continue
+      const found = this.#read(log, state)
+      if (found === undefined) continue
+      this.#checkSegments(log, found)
+      this.#inForce.set(log, found)
+    }
+  }
+
+  #object(name: string): Uint8Array | undefined {
+    return this.#store.server.objects.get(`${this.#image?.clusterId}/${name}`)?.bytes
+  }
+
+  #read(log: LogId, state: TierState): InForce | undefined {
+    const lists: string[] = [state.manifest]
+    const told = this.#object(state.manifest)
+    if (told === undefined) {
+      this.#lacks(log, state, state.manifest)
+      return undefined
+    }
+    const manifest: Manifest = decodeManifest(told, state.manifest)
+    const segments: TieredSegment[] = []
+    for (const { name, from } of manifest.pages) {
+      const page = this.#object(name)
+      if (page === undefined) this.#lacks(log, state, name)
+      else segments.push(...decodePage(page, name).filter((segment) => segment.from >= from))
+      lists.push(name)
+    }
+    segments.push(...manifest.segments)
+    const named = segments.flatMap(({ records, extras }) => [records, extras])
+    return { state, segments, objects: new Set([...lists, ...named]) }
+  }
+
+  /** One after the other, each with the batches that were committed at its offsets. */
+  #checkSegments(log: LogId, { state, segments }: InForce): void {
+    const known = new Set(this.#inForce.get(log)?.segments.map(({ records }) => records))
+    let next: number | undefined
+    for (const segment of segments) {
+      const { from, to, records, extras } = segment
+      if (next !== undefined && next !== from) {
+        this.#fails(log, state, `its segments go from ${next} on at ${from}`)
+      }
+      next = to
+      if (known.has(records)) continue
+      if (this.#object(extras) === undefined) this.#lacks(log, state, extras)
+      const bytes = this.#object(records)
+      const text = bytes === undefined ? 'is not there' : this.#contentProblem(log, segment, bytes)
+      if (text !== undefined) this.#fails(log, state, `${records} ${text}`)
+    }
+    if ((next ?? state.end.offset) !== state.end.offset) {
+      this.#fails(log, state, `it ends at ${state.end.offset}, and its segments at ${next}`)
+    }
+  }
+
+  #contentProblem(log: LogId, segment: TieredSegment, bytes: Uint8Array): string | undefined {
+    if (bytes.length !== segment.bytes) return `has ${bytes.length} bytes, not ${segment.bytes}`
+    let next: number = segment.from
+    for (const at of batchesIn(bytes)) {
+      if (next >= segment.to) break
+      const base = baseOffsetAt(bytes, at)
+      if (base !== next) return `has a batch at ${base}, not ${next}`
+      const epoch = this.#invariants.epochAt(log, base)
+      const told = leaderEpochAt(bytes, at)
+      if (epoch !== told) return `has a batch of epoch ${told} at ${base}, where ${epoch} was committed`
+      next = lastOffsetAt(bytes, at) + 1
+    }
+    return next < segment.to ? `ends at ${next}` : undefined
+  }
+
+  #onDeleted(key: string): void {
+    const name = key.slice((this.#image?.clusterId.length ?? 0) + 1)
+    const [, topicId = '', partition = ''] = name.split('/')
+    const log = asLogId(`${topicId}-${partition}`)
+    const inForce = this.#inForce.get(log)
+    if (inForce?.objects.has(name) !== true || !this.#exists(log)) return
+    this.#fails(log, inForce.state, `${name} is deleted, although the manifest leads to it`)
+  }
+
+  /** To be called now and then. */
+  check(alive: Alive): void {
+    const image = this.#image
+    if (image === undefined) return
+    for (const { id, logStart, replicas } of this.#invariants.replicas(alive)) {
+      for (const { node, group } of replicas) {
+        const { localStart } = group.stored
+        // Replicas of the released build have none, and let go of nothing.
+        if (!(localStart > logStart) || !this.#exists(id)) continue
+        const state = image.tiers.get(id)
+        if (state !== undefined && state.start <= logStart && localStart <= state.end.offset) continue
+        const there = state === undefined ? 'nothing' : `${state.start} to ${state.end.offset}`
+        const text = `it begins at ${localStart}, the log at ${logStart}, and the bucket has ${there}`
+        this.#report({ name: 'released-too-much', where: `${id} on node ${node}`, text })
+      }
+    }
+  }
+
+  #exists(log: LogId): boolean {
+    return this.#image?.topicsById.has(tieredPartitionOf(log).topicId) === true
+  }
+
+  /** Objects that nothing leads to, or not for long; an empty bucket has none. */
+  *left(): Iterable<string> {
+    const image = this.#image
+    if (image === undefined) return
+    for (const log of image.tiers.keys()) if (!this.#exists(log)) yield `the metadata knows ${log}`
+    const ledTo = new Set([...this.#inForce.values()].flatMap(({ objects }) => [...objects]))
+    for (const key of this.#store.server.objects.keys()) {
+      const name = key.slice(image.clusterId.length + 1)
+      if (name.startsWith(LEASE_FOLDER) || name.startsWith(PROBE_FOLDER)) continue
+      const [, topicId = '', partition = ''] = name.split('/')
+      // What was uploaded before there is a manifest can't be told from what one may still lead to.
+      const isEarly = image.topicsById.has(topicId) && !image.tiers.has(asLogId(`${topicId}-${partition}`))
+      // A first upload that was complete but never committed looks like a lost topic's last copy (`RemoveOptions.sparesTopics`).
+      const isSpared = this.#interruptedTopics.has(topicId) && !this.#everTieredTopics.has(topicId)
+      if (!ledTo.has(name) && !isEarly && !isSpared) yield name
+    }
+  }
+
+  #lacks(log: LogId, state: TierState, name: string): void {
+    this.#fails(log, state, `${name} is not there`)
+  }
+
+  #fails(log: LogId, { manifest }: TierState, text: string): void {
+    this.#report({ name: 'bucket-incomplete', where: log, text: `${manifest}: ${text}` })
+  }
+}
+
+const LOOK_MS = 250
+/** Virtual time in which an object that nothing leads to must be gone, once nobody writes. */
+const TIDY_MS_MAX = 40_000
+/** Where a log start has passed very many segments, they go a few at a time. */
+const TIDYING_MS_MAX = 600_000
+
+/** For as long as clients work. */
+export function watchTiers(world: World, nodes: readonly SimNode[], tiers: TierWatch | undefined): void {
+  if (tiers === undefined) return
+  const look = (): void => {
+    if (world.phase === 'over') return
+    tiers.check((node, start) => nodes[node - 1]?.runs(start) === true)
+    world.simulation.after(LOOK_MS, look)
+  }
+  look()
+}
+
+/** Old leaders, deleted topics and failed uploads leave nothing. */
+export async function requireTidy(world: World, tiers: TierWatch): Promise<void> {
+  const { simulation } = world
+  let leftSinceMs = new Map<string, number>()
+  let nextMs = 0
+  const isStuck = (sinceMs: number): boolean => simulation.nowMs - sinceMs >= TIDY_MS_MAX
+  const until = (): boolean => {
+    if (simulation.nowMs < nextMs) return false
+    nextMs = simulation.nowMs + LOOK_MS
+    const { nowMs } = simulation
+    leftSinceMs = new Map([...tiers.left()].map((name) => [name, leftSinceMs.get(name) ?? nowMs]))
+    return leftSinceMs.size === 0 || [...leftSinceMs.values()].some(isStuck)
+  }
+  await simulation.run({ until, untilMs: simulation.nowMs + TIDYING_MS_MAX })
+  for (const [name, sinceMs] of leftSinceMs) {
+    const text = `${name} is there ${Math.round(simulation.nowMs - sinceMs)} ms after nothing led to it, and nobody writes`
+    world.report({ name: 'bucket-untidy', where: 'the bucket', text })
+  }
+}

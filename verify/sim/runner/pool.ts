@@ -1,0 +1,97 @@
+// Runs seeds in several processes. A seed that hangs or brings its process down is a failure of that seed alone.
+
+import { fork, type ChildProcess, type StdioOptions } from 'node:child_process'
+import { fileURLToPath } from 'node:url'
+import type { BuildCount } from '../cluster/builds.ts'
+import { patience } from './watchdog.ts'
+import type { SeedMode, Summary } from './summary.ts'
+
+export type { Summary } from './summary.ts'
+
+export interface Task {
+  readonly seed: number
+  readonly mode: SeedMode
+  readonly nodes: number | undefined
+  readonly builds: BuildCount | undefined
+  readonly bug: string | undefined
+}
+
+const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url))
+const STDIO: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc']
+/**
+ * A seed's world is garbage soon after it is made: few collections of much find less alive than many of little, and the bytes of its
+ * disks are to begin none of their own. Each process has a core of its own, so that a collection on several threads costs more and
+ * ends no sooner.
+ */
+const EXEC_ARGV = [
+  ...process.execArgv,
+  '--external-memory-accounted-in-global-limit',
+  '--max-semi-space-size=128',
+  '--min-semi-space-size=128',
+  '--initial-old-space-size=1024',
+  '--single-threaded-gc',
+]
+const SEED_MS_MAX = 120_000
+
+export class Pool {
+  #free: number
+  readonly #waiting: (() => void)[] = []
+  readonly #idle: ChildProcess[] = []
+
+  constructor(jobs: number) {
+    this.#free = jobs
+  }
+
+  /** Runs `body` when a process is free for it. */
+  async slot<T>(body: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) this.#free -= 1
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+    try {
+      return await body()
+    } finally {
+      const next = this.#waiting.shift()
+      if (next === undefined) this.#free += 1
+      else next()
+    }
+  }
+
+  run(task: Task): Promise<Summary> {
+    const child = this.#idle.pop() ?? fork(WORKER, [], { stdio: STDIO, execArgv: EXEC_ARGV })
+    return new Promise((resolve) => {
+      const stopWaiting = patience(SEED_MS_MAX, () => child.kill('SIGKILL'))
+      const done = (summary: Summary): void => {
+        stopWaiting()
+        child.off('message', answered)
+        child.off('exit', ended)
+        resolve(summary)
+      }
+      const answered = (summary: Summary): void => {
+        this.#idle.push(child)
+        done(summary)
+      }
+      const ended = (code: number | null): void => done(broken(task, code))
+      child.on('message', answered)
+      child.on('exit', ended)
+      child.send(task)
+    })
+  }
+
+  close(): void {
+    for (const child of this.#idle) child.disconnect()
+  }
+}
+
+function broken(task: Task, code: number | null): Summary {
+  const text = code === null ? `it took more than ${SEED_MS_MAX} ms` : `its process ended with ${code}`
+  return {
+    ...task,
+    problems: [{ name: 'broken', where: `seed ${task.seed}`, text }],
+    traceHash: '',
+    operations: 0,
+    acknowledged: 0,
+    faults: 0,
+    starts: 0,
+    virtualMs: 0,
+    coverage: {},
+  }
+}

@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { patience } from './watchdog.ts'
+
+test('time in which the process stood still does not count', async () => {
+  let gaveUp = false
+  const end = new Promise<void>((resolve) => {
+    patience(600, () => {
+      gaveUp = true
+      resolve()
+    })
+  })
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700)
+  await sleep(1)
+  assert.equal(gaveUp, false)
+  await end
+})
+
+test('called off, it does not give up', async () => {
+  const stop = patience(60, () => assert.fail('it gave up'))
+  stop()
+  await sleep(120)
+})
