@@ -5,7 +5,7 @@
 //   --systems LIST    of chronik,kafka (default), kafka-flush (with fsync), each with the suffix -secured (TLS, SASL and ACLs),
 //                     and release (Chronik's latest)
 //   --rounds N (3)  --warmup N (5)  --seconds N (8)  --limit-seconds N (1)  --backlog MB (1000)
-//   --out DIRECTORY   of the results (docs/benchmarks)    --report    only regenerates the report
+//   --out DIRECTORY   of the results (docs/reference/benchmarks)    --report    only regenerates the report
 //   --directory D     where data go: the disk that is measured     --port P     the first of the 120 ports that the servers use
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
@@ -134,7 +134,7 @@ async function runWorkload(workload: Workload, results: Results, commit: string)
 }
 
 async function main(): Promise<void> {
-  const out = given.out ?? (given.quick ? path.join(directory, 'results') : 'docs/benchmarks')
+  const out = given.out ?? (given.quick ? path.join(directory, 'results') : 'docs/reference/benchmarks')
   if (given.report) {
     writeReport(Results.open(out), workloads)
     return

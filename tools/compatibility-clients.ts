@@ -1,4 +1,4 @@
-// The clients that `npm run compat` runs against a node, for docs/compatibility.md.
+// The clients that `npm run compat` runs against a node, for docs/reference/compatibility.md.
 
 export interface ClientRow {
   readonly name: string

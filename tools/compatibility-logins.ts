@@ -1,4 +1,4 @@
-// How Kafka's clients log in, as the suite `logins` of `npm run compat` has each of them do, for docs/compatibility.md.
+// How Kafka's clients log in, as the suite `logins` of `npm run compat` has each of them do, for docs/reference/compatibility.md.
 
 export const LOGIN_WAYS = ['certificate', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 export type LoginWay = (typeof LOGIN_WAYS)[number]

@@ -1,4 +1,4 @@
-// docs/api.md from the table of operations that serves the HTTP API.
+// docs/reference/api.md from the table of operations that serves the HTTP API.
 
 import { API_PATH } from '../src/admin/api-path.ts'
 import { type OperationTable, schemaOf } from '../src/admin/api/openapi.ts'
@@ -45,7 +45,7 @@ export function apiPage(): string {
 
 const intro = [
   `Every node serves a JSON API for the whole cluster under \`${API_PATH}\` on its HTTP port (\`http\`, by default 127.0.0.1:6092).`,
-  'The [web console](console.md) uses only the HTTP API, so a program can do everything that the console does.',
+  'The [web console](../guides/console.md) uses only the HTTP API, so a program can do everything that the console does.',
   '',
   '```sh',
   `curl 127.0.0.1:6092${API_PATH}/topics`,
@@ -55,9 +55,11 @@ const intro = [
   '',
   '- **Access**: only callers on the same machine are accepted, unless `http.api` is `all`. HTTP callers must authenticate if Kafka',
   '  clients have to, or if a bearer token is configured; see',
-  '  [authentication and TLS for HTTP](security.md#the-http-api-and-the-console). With an authorizer, [ACLs](acls.md) apply, and a 403',
+  '  [authentication and TLS for HTTP](../operations/security.md#the-http-api-and-the-console).',
+  '  With an authorizer, [ACLs](../operations/acls.md) apply, and a 403',
   '  response names the ACL operation that the caller lacks. Other web sites cannot call the API through a browser.',
-  '- **Quotas**: [client quotas](quotas.md) apply. A caller that exceeds a quota is delayed, or gets status 429 with `Retry-After`.',
+  '- **Quotas**: [client quotas](../operations/quotas.md) apply. A caller that exceeds a quota',
+  '  is delayed, or gets status 429 with `Retry-After`.',
   '- **Errors** are `{"error": {"code": "UNKNOWN_TOPIC_OR_PARTITION", "message": "there is no topic orders"}}` with a matching HTTP',
   "  status. Errors from the Kafka protocol have Kafka's name as their code. `TIMED_OUT` means that the outcome of the request is",
   '  unknown.',

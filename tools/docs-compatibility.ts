@@ -1,5 +1,5 @@
-// docs/compatibility.md from the broker's table of APIs, with the notes of their handlers, and the list of clients that the client suites
-// run.
+// docs/reference/compatibility.md from the broker's table of APIs, with the notes of their handlers, and the list of clients that the
+// client suites run.
 
 import { servedApis } from '../src/broker/api-table.ts'
 import type { ServedApi } from '../src/broker/dispatcher.ts'
@@ -57,14 +57,15 @@ const intro = [
 ].join('\n')
 
 const guarantees = [
-  '- **Exactly-once**: with an idempotent producer, a retry neither duplicates nor reorders records. [Transactions](transactions.md)',
+  '- **Exactly-once**: with an idempotent producer, a retry neither duplicates nor reorders records.',
+  '  [Transactions](../guides/transactions.md)',
   '  make writes to several partitions and the offsets of a consumer group atomic, in both versions of the protocol (KIP-98 and',
   '  KIP-890). Two-phase commit (KIP-939) is not supported.',
   '- **ISR**: each partition is a Raft group. A record is committed once a majority of its replicas has fsynced it, whatever',
   '  the in-sync replica set (ISR) is, and only a replica with all committed records can be elected. The ISR is still',
   '  reported in Metadata responses and metrics: it holds the leader and the followers that are reachable and have caught up',
   '  within `replica.lag.time.max.ms`. With `acks=all`, `min.insync.replicas` is checked against the ISR as an additional',
-  '  condition. See [coming from Kafka](coming-from-kafka.md).',
+  '  condition. See [coming from Kafka](../getting-started/coming-from-kafka.md).',
 ].join('\n')
 
 const clientsIntro = [
@@ -75,7 +76,7 @@ const clientsIntro = [
 ].join('\n')
 
 const loginsIntro = [
-  'On a [secured](security.md) node, each client authenticates, produces a record and consumes it as a group member. The',
+  'On a [secured](../operations/security.md) node, each client authenticates, produces a record and consumes it as a group member. The',
   'last column shows which clients re-authenticate on the same connection (KIP-368) when `connections.max.reauth.ms`',
   'requires it; the others reconnect.',
 ].join('\n')

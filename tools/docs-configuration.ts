@@ -1,4 +1,4 @@
-// docs/configuration.md from the options table and the config tables.
+// docs/reference/configuration.md from the options table and the config tables.
 
 import { allBrokerConfigs, brokerConfigs } from '../src/base/config/broker-configs.ts'
 import type { AnyConfigDefinition, ConfigValue } from '../src/base/config/definition.ts'
@@ -46,7 +46,8 @@ const intro = [
   '  `--set log.retention.hours=24`.',
   '- **Environment**: the variable of a setting is `CHRONIK_` followed by the name of the setting in upper case, with underscores for',
   '  dots (`CHRONIK_LOG_RETENTION_HOURS`); the tables show the exceptions.',
-  "- **File**: the config file is TOML, or Kafka's `server.properties` ([how it is read](coming-from-kafka.md#serverproperties)).",
+  "- **File**: the config file is TOML, or Kafka's `server.properties`",
+  '  ([how it is read](../getting-started/coming-from-kafka.md#serverproperties)).',
   '  A dotted name may also be written as a TOML table, so the following two examples are equivalent:',
   '',
   '```toml',
@@ -68,7 +69,7 @@ const intro = [
   '',
   'A listener named SSL or SASL_SSL uses TLS. `listener.security.protocol.map` sets the security protocol of listeners with other',
   'names. Every `ssl.` and `sasl.` setting may be set for a single listener with a prefix, as in `listener.name.lan.ssl.client.auth`',
-  '([security.md](security.md)).',
+  '([security.md](../operations/security.md)).',
 ].join('\n')
 
 const topicsIntro = [

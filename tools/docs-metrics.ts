@@ -1,4 +1,4 @@
-// docs/metrics.md from what a node declares: one is started in the simulated world and asked.
+// docs/reference/metrics.md from what a node declares: one is started in the simulated world and asked.
 
 import { BYTES, SECONDS, type Buckets } from '../src/base/metrics/buckets.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../src/objects/testing/sim-s3.ts'
@@ -31,7 +31,8 @@ export async function metricsPage(): Promise<string> {
 const intro = [
   'Every node serves `GET /metrics` on its HTTP port (`http`, by default 127.0.0.1:6092) in the Prometheus text format, from the',
   'moment it starts. Anyone who can reach the port may read the metrics, unless',
-  '[`http.metrics=rights`](security.md#the-http-api-and-the-console) restricts them to callers with the Describe ACL on the cluster.',
+  '[`http.metrics=rights`](../operations/security.md#the-http-api-and-the-console) restricts them to callers',
+  'with the Describe ACL on the cluster.',
   '',
   '```yaml',
   'scrape_configs:',

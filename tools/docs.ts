@@ -22,14 +22,14 @@ const fileText = (path: string): string => readFileSync(join(import.meta.dirname
 
 export async function generatedPages(): Promise<readonly GeneratedPage[]> {
   return [
-    { path: 'docs/api.md', text: apiPage() },
-    { path: 'docs/compatibility.md', text: compatibilityPage() },
-    { path: 'docs/configuration.md', text: configurationPage() },
-    { path: 'docs/metrics.md', text: await metricsPage() },
-    withTables('docs/chaos.md'),
-    withTables('docs/failures.md'),
-    withTables('docs/model.md'),
-    withTables('docs/simulation.md'),
+    { path: 'docs/reference/api.md', text: apiPage() },
+    { path: 'docs/reference/compatibility.md', text: compatibilityPage() },
+    { path: 'docs/reference/configuration.md', text: configurationPage() },
+    { path: 'docs/reference/metrics.md', text: await metricsPage() },
+    withTables('docs/guides/chaos.md'),
+    withTables('docs/internals/failures.md'),
+    withTables('docs/internals/model.md'),
+    withTables('docs/internals/simulation.md'),
     { path: 'ops/grafana/dashboard.json', text: dashboardText() },
     // Helm reads only what lies in the chart.
     { path: `${CHART}/files/dashboard.json`, text: dashboardText() },

@@ -1,7 +1,7 @@
 // Every `chronik` command in the manual parses. The compat suite `manual` runs those of the main pages.
 
 import assert from 'node:assert/strict'
-import { readdirSync, readFileSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Command, CommanderError } from 'commander'
@@ -11,9 +11,7 @@ import { programFor } from '../src/cli/program.ts'
 import { chronikCalls, commandLines, quotedCommands } from './manual-commands.ts'
 
 const root = join(import.meta.dirname, '..')
-const pages = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)].filter((name) =>
-  name.endsWith('.md'),
-)
+const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
 /** Prose may name a command or an option without its arguments, or with placeholders. */
 const INCOMPLETE = /missingArgument|MissingArgument|missingMandatory|invalidArgument|^missing the name/
 

@@ -14,10 +14,10 @@ const rules = read('ops/prometheus/alerts.yaml')
 
 const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map((match) => match[1] ?? '')
 
-test('every alert leads to a section of docs/alerts.md, and is tested', () => {
-  const sections = all(read('docs/alerts.md'), /^## (\w+)$/gm).map((name) => name.toLowerCase())
+test('every alert leads to a section of docs/operations/alerts.md, and is tested', () => {
+  const sections = all(read('docs/operations/alerts.md'), /^## (\w+)$/gm).map((name) => name.toLowerCase())
   const alerts = all(rules, /- alert: (\w+)/g)
-  const runbooks = all(rules, /runbook: docs\/alerts\.md#(\w+)$/gm)
+  const runbooks = all(rules, /runbook: docs\/operations\/alerts\.md#(\w+)$/gm)
   assert.ok(alerts.length > 20)
   assert.equal(runbooks.length, alerts.length)
   assert.deepEqual(new Set(runbooks), new Set(sections))
@@ -29,7 +29,7 @@ test('every alert leads to a section of docs/alerts.md, and is tested', () => {
 })
 
 test('alerts and dashboard ask for metrics that nodes, backups and links have', () => {
-  const pages = read('docs/metrics.md') + read('docs/backup.md') + read('docs/link.md')
+  const pages = read('docs/reference/metrics.md') + read('docs/operations/backup.md') + read('docs/guides/link.md')
   const known = new Set(all(pages, /^\| `(\w+)`/gm))
   const asked = all(rules + dashboardText(), /\b((?:chronik|process)_\w+)/g)
   const unknown = asked.filter((name) => !known.has(name) && !known.has(name.replace(/_(?:bucket|sum|count)$/, '')))

@@ -20,7 +20,7 @@ test('the Helm chart has it, too, and installs the image of it', () => {
   const chart = readFileSync(new URL('../ops/helm/chronik/Chart.yaml', import.meta.url), 'utf8')
   const versions = [...chart.matchAll(/^(?:version|appVersion): (.+)$/gm)].map(([, text]) => text)
   assert.deepEqual(versions, [VERSION, VERSION])
-  const page = readFileSync(new URL('../docs/kubernetes.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../docs/operations/kubernetes.md', import.meta.url), 'utf8')
   const built = [...page.matchAll(/registry\.example\.com\/chronik:(\S+)/g)].map(([, tag]) => tag)
   assert.deepEqual(built, [VERSION, VERSION])
 })

@@ -1,5 +1,5 @@
 # The image of a node. In a checkout: docker build -f ops/image/Dockerfile -t chronik .
-# "In a container" in docs/operations.md says how to run it.
+# "In a container" in docs/operations/production.md says how to run it.
 
 # It brings npm for the build, and the C library for the image.
 ARG BASE=docker.io/library/node:24-trixie-slim

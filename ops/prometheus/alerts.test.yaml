@@ -38,7 +38,7 @@ tests:
             exp_annotations:
               summary: "chronik-ill: a majority of the nodes is down"
               description: Only 1 of the nodes respond, which is not a majority. Partitions without a majority of their replicas accept no records.
-              runbook: docs/alerts.md#chronikquorumlost
+              runbook: docs/operations/alerts.md#chronikquorumlost
 
   - name: stuck reassignment, stuck removal
     interval: 1m
@@ -113,7 +113,7 @@ tests:
             exp_annotations:
               summary: "chronik-ill: 7 partitions are under-replicated"
               description: For five minutes, 7 partitions have had a replica that is down or lagging. They are available, but tolerate fewer failures.
-              runbook: docs/alerts.md#chronikunderreplicated
+              runbook: docs/operations/alerts.md#chronikunderreplicated
 
   - name: not ready, a link down
     interval: 15s
@@ -206,7 +206,7 @@ tests:
             exp_annotations:
               summary: "nearly-ill: 9.99% of the disk is free"
               description: Less than 10% of the file system of the data directory is free.
-              runbook: docs/alerts.md#chronikdiskfull
+              runbook: docs/operations/alerts.md#chronikdiskfull
 
   - name: the bucket takes nothing, or nothing can be deleted there
     interval: 5m

@@ -1,4 +1,4 @@
-// What an operator may have to accept as lost (docs/operations.md, "Most replicas are lost"), as the node implements it.
+// What an operator may have to accept as lost (docs/operations/production.md, "Most replicas are lost"), as the node implements it.
 
 /** Undefined where the asked node can't tell: another one may. */
 export interface LossAdmin {

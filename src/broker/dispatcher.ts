@@ -54,7 +54,7 @@ interface Listening {
 }
 
 export interface ApiHandler<Request, Response> {
-  /** What clients should know of it, beyond what Kafka says: where it parts from Kafka above all. For docs/compatibility.md. */
+  /** What clients should know of it, beyond what Kafka says: where it parts from Kafka above all. For docs/reference/compatibility.md. */
   readonly notes: string
   handle(context: RequestContext, request: Request): Handled<Response>
   /** The answer to `request` where handling it failed as a whole. */

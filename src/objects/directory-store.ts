@@ -30,7 +30,7 @@ const CLOCKS_AGREE_MS = 10_000
 const NAMING_TRIES = 10
 
 const PERMISSIONS_ADVICE =
-  "; check the directory's owner and mode, and under systemd the unit's ReadWritePaths and UMask (docs/object-stores.md)"
+  "; check the directory's owner and mode, and under systemd the unit's ReadWritePaths and UMask (docs/operations/object-stores.md)"
 
 export class DirectoryStore implements ObjectStore {
   readonly #root: string

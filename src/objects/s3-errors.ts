@@ -54,7 +54,7 @@ const MEANINGS: ReadonlyMap<string, Meaning> = new Map(
     InvalidToken: refusedKeys(() => 'the session token is invalid: renew the credentials'),
     AccessDenied: refusedKeys(
       ({ bucket }) =>
-        `check the permissions of these credentials on bucket ${bucket} and its KMS key (docs/object-stores.md lists them)`,
+        `check the permissions of these credentials on bucket ${bucket} and its KMS key (docs/operations/object-stores.md lists them)`,
     ),
     AuthorizationHeaderMalformed: { code: 'refused', advice: wrongRegion },
     PermanentRedirect: { code: 'refused', advice: wrongRegion },

@@ -1,5 +1,5 @@
-// Audit records are log lines with `event=access` (docs/audit-log.md). Each names its action, who did it, from where and through which
-// interface. Callers pass names and settings, never a password, a token or a key.
+// Audit records are log lines with `event=access` (docs/operations/audit-log.md). Each names its action, who did it, from where and
+// through which interface. Callers pass names and settings, never a password, a token or a key.
 
 import type { Env, LogFields, Logger } from '../env/env.ts'
 import { SeldomLog } from '../env/seldom-log.ts'

@@ -1,5 +1,5 @@
 // The transaction coordinator of one node, and the RPC client through which its partitions reach all coordinators
-// (docs/transactions.md, decision 0036).
+// (docs/guides/transactions.md, decision 0036).
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { Metrics } from '../base/metrics/registry.ts'

@@ -62,7 +62,7 @@ check 'that ends when it serves' says serving
 check 'it restarts' timed systemctl restart chronik
 check 'that ends when it serves again' says serving
 
-# A directory as the object store, by the steps of docs/object-stores.md. The node's startup check writes to it.
+# A directory as the object store, by the steps of docs/operations/object-stores.md. The node's startup check writes to it.
 logged() { journalctl --no-pager --output cat --unit chronik | grep -q "$1"; }
 is_shared() { [ "$(stat -c '%a %G' /mnt/nfs/chronik/.unfinished 2>/dev/null)" = '2770 chronik-store' ]; }
 groupadd --gid 2900 chronik-store && usermod --append --groups chronik-store chronik

@@ -1,4 +1,4 @@
-// Restarting a node as docs/operations.md says it ("Rolling restart"), with the commands that it names; on the way the node
+// Restarting a node as docs/operations/production.md says it ("Rolling restart"), with the commands that it names; on the way the node
 // may become one of another build.
 
 import path from 'node:path'

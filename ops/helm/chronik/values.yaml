@@ -1,4 +1,4 @@
-# The number of Chronik pods: 1, or 3 to 64. Raising it restarts no pod. Before you lower it, remove the nodes (docs/kubernetes.md).
+# The number of Chronik pods: 1, or 3 to 64. Raising it restarts no pod. Before you lower it, remove the nodes (docs/operations/kubernetes.md).
 nodes: 3
 # The number of pods that founded the cluster, which never changes. 0: the chart looks it up, or derives it from `nodes` for a new cluster.
 # Argo CD and `helm template` can't look it up: set it before you change `nodes`.
@@ -6,7 +6,7 @@ founders: 0
 # The number of nodes in each pod, each of which uses one core. Give `resources` a core and at least 1Gi for each. It can't be lowered.
 shards: 1
 
-# secured: TLS everywhere, SASL authentication and ACLs (docs/security.md).
+# secured: TLS everywhere, SASL authentication and ACLs (docs/operations/security.md).
 # open: anyone who can reach a port of the cluster can read, write and delete everything.
 access: secured
 
@@ -23,7 +23,7 @@ storage:
   # Empty: the default storage class.
   className: ""
 
-# Any config of docs/configuration.md, by its name: log.retention.hours: 24
+# Any config of docs/reference/configuration.md, by its name: log.retention.hours: 24
 # Pass secret configs from a Secret, as variables in `env`.
 config: {}
 
@@ -84,13 +84,13 @@ spread:
 # The zone of each node, in order, for rack-aware replica placement. From Kubernetes 1.35 on, the nodes find their zones themselves.
 racks: []
 
-# A Secret whose key `credentials` is an AWS credentials file for the object store. For IAM roles, see docs/object-stores.md.
+# A Secret whose key `credentials` is an AWS credentials file for the object store. For IAM roles, see docs/operations/object-stores.md.
 objectStoreSecret: ""
 
-# The ids of data directories that are lost for good, as the nodes print them (docs/kubernetes.md). Changing it restarts no node.
+# The ids of data directories that are lost for good, as the nodes print them (docs/operations/kubernetes.md). Changing it restarts no node.
 lostDirectories: []
 
-# Backup of the whole cluster (docs/backup.md).
+# Backup of the whole cluster (docs/operations/backup.md).
 backup:
   # backup: a pod backs up continuously. restore: a job restores into this cluster. none: neither.
   run: none
@@ -103,7 +103,7 @@ backup:
   # The number of complete backups to keep.
   keep: 2
 
-# A pod that copies another Kafka or Chronik cluster into this one, at the same offsets (docs/link.md).
+# A pod that copies another Kafka or Chronik cluster into this one, at the same offsets (docs/guides/link.md).
 link:
   enabled: false
   # The source's bootstrap servers, as host:port,… Empty: bootstrap.servers of source.properties.
@@ -131,7 +131,7 @@ monitoring:
   serviceMonitor:
     enabled: false
     labels: {}
-    # A Secret with the `username` and `password` of the Chronik user that Prometheus scrapes as (docs/kubernetes.md).
+    # A Secret with the `username` and `password` of the Chronik user that Prometheus scrapes as (docs/operations/kubernetes.md).
     # Empty: with access: secured, Prometheus gets the cluster's HTTP token, which is a superuser.
     basicAuthSecret: ""
   # The alert rules of ops/prometheus/alerts.yaml.

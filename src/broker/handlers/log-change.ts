@@ -1,4 +1,4 @@
-// The audit records of changes made through the Kafka protocol (docs/audit-log.md).
+// The audit records of changes made through the Kafka protocol (docs/operations/audit-log.md).
 
 import { auditedConfigValue } from '../../base/config/audited-value.ts'
 import { ResourceType } from '../../controller/commands.ts'

@@ -44,7 +44,7 @@ export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse
     'Both acquire modes (KIP-1206) and renewals (KIP-1222) are supported. `share.partition.max.record.locks` counts ' +
     'only unfinished records, so one slow record does not stall its partition. Offsets without records are never ' +
     'acquired. A consumer that exceeds `consumer_byte_rate` acquires nothing until it may fetch again. A partition that the ' +
-    'request names is in the response even if it has no records. See [queues](queues.md).'
+    'request names is in the response even if it has no records. See [queues](../guides/queues.md).'
   readonly #services: Services
 
   constructor(services: Services) {

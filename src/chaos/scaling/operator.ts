@@ -1,4 +1,4 @@
-// Scales the cluster of a run as an operator would: it starts nodes with `--join`, and runs the commands of docs/scaling.md.
+// Scales the cluster of a run as an operator would: it starts nodes with `--join`, and runs the commands of docs/operations/scaling.md.
 
 import path from 'node:path'
 import { hostPort } from '../../base/hosts.ts'

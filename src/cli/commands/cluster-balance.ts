@@ -10,7 +10,8 @@ import { suggested } from '../terminal/suggestion.ts'
 
 const helpEnd = `
 The plan spreads each partition over machines and racks, then evens out the nodes' replicas, bytes and preferred leaders. Without
---execute nothing is changed. The cluster carries out the moves, so you can interrupt the command and run it again. See docs/scaling.md.
+--execute nothing is changed. The cluster carries out the moves, so you can interrupt the command and run it again.
+See docs/operations/scaling.md.
 
 Example:
   chronik cluster balance --execute --throttle 50MB`

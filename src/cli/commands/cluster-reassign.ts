@@ -60,7 +60,7 @@ interface ListGiven extends MovingGiven {
 
 const listHelpEnd = `
 A cancelled partition returns to its original replicas. To stop the moves off a node that is being removed, use
-"chronik cluster remove NODE --undo". See docs/scaling.md.`
+"chronik cluster remove NODE --undo". See docs/operations/scaling.md.`
 
 export function reassignments(world: () => AdminWorld): Command {
   return withMovingOptions(withAdminAccess(new Command('reassignments')))

@@ -23,7 +23,7 @@ interface RemoveGiven extends MovingGiven {
 const helpEnd = `
 Shows what will move, moves the node's replicas to the other nodes, and returns when the node can be switched off. The node may be down.
 The cluster carries out the removal, so you can interrupt the command and run it again. Until the node is removed, --undo keeps it;
-afterwards its id can never be used again. See docs/scaling.md.
+afterwards its id can never be used again. See docs/operations/scaling.md.
 
 Example:
   chronik cluster remove 5 --yes`

@@ -12,7 +12,7 @@ interface UpgradeGiven extends AdminAccess {
 const helpEnd = `
 After a rolling upgrade, the cluster stays at its old feature level, so that every node can still be downgraded. This command raises it
 to the latest feature level; versions that do not support that level then refuse the data. If you do not run it, the level is raised
-automatically after a day (chronik.upgrade.delay.ms). See "Rolling upgrade" in docs/operations.md.`
+automatically after a day (chronik.upgrade.delay.ms). See "Rolling upgrade" in docs/operations/production.md.`
 
 export function upgrade(world: () => AdminWorld): Command {
   return withAdminAccess(new Command('upgrade'))

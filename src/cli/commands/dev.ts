@@ -58,7 +58,7 @@ export function command(world: World = realDevWorld): Command {
     .option('--raft-port <port>', 'Raft port of node 1; the other nodes use the next ports', '9192')
     .option('--http-port <port>', 'HTTP port of node 1; the other nodes use the next ports', '6092')
     .option('--no-restart', 'do not restart a node that crashes')
-    .option('--set <name=value>', 'set a config on every node (see docs/configuration.md)', collect)
+    .option('--set <name=value>', 'set a config on every node (see docs/reference/configuration.md)', collect)
     .option('--secure', 'enable TLS, SASL authentication and ACLs')
     .option('--reset', 'delete all data of the cluster first; asks for confirmation')
     .option('--yes', 'with --reset: do not ask for confirmation')

@@ -9,7 +9,7 @@ import { startAction, type StartGiven } from '../link/start.ts'
 import { failoverAction, promoteAction, type SwitchGiven } from '../link/switchover.ts'
 
 const helpEnd = `
---from names the source, which is only read. --bootstrap names the Chronik cluster that receives the copy. See docs/link.md.
+--from names the source, which is only read. --bootstrap names the Chronik cluster that receives the copy. See docs/guides/link.md.
 
 Examples:
   chronik link check --from kafka1:9092 -b node1:9092

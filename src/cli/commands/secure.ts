@@ -38,7 +38,7 @@ Example:
 
 const clientHelp = `
 An SSL listener accepts the certificate if ssl.client.auth is requested or required and its truststore holds the CA
-(docs/tls.md). For a user with a password, run "chronik user add".`
+(docs/operations/tls.md). For a user with a password, run "chronik user add".`
 
 export interface SecureWorld {
   readonly workingDirectory: string
@@ -177,7 +177,7 @@ Then, as the administrator:
   chronik user add alice --allow read,write --topic orders --client-files .
 
 /metrics requires authentication. Create a user for Prometheus, and set its password as basic_auth, with scheme https and
-${directory}/authority.pem as ca_file (docs/security.md):
+${directory}/authority.pem as ca_file (docs/operations/security.md):
   chronik user add prometheus
   chronik acl add --user prometheus --allow describe,describe-configs --cluster
   chronik acl add --user prometheus --allow describe --topic '*'

@@ -128,7 +128,7 @@ describe('starting', () => {
     await run(world, ...encrypted, '--hints')
     const [text = ''] = world.printed
     assert.match(text, /Kafka +127\.0\.0\.1:9093 \(SSL\)\n/)
-    assert.match(text, /docs\/security\.md/)
+    assert.match(text, /docs\/operations\/security\.md/)
     assert.doesNotMatch(text, /kcat/)
     assert.equal(world.options?.config['ssl.keystore.location'], join(folder, 'node.pem'))
   })

@@ -61,7 +61,7 @@ const helpEnd = `
 Flags override environment variables, which override the config file.
 A listener named SSL uses TLS, with the certificate and key in ssl.keystore.location. One named SASL_SSL or SASL_PLAINTEXT
 requires authentication; --first-user-file creates the first user. Without authorizer.class.name there are no ACLs, and
-every client can do anything. Read docs/security.md before you bind an address other than 127.0.0.1.
+every client can do anything. Read docs/operations/security.md before you bind an address other than 127.0.0.1.
 
 Examples:
   chronik start --data-dir ./data
@@ -100,7 +100,9 @@ export function startCommand(world: StartWorld): Command {
     command.addOption(new Option(`${flag.name} ${flag.value}`, text).argParser(collect))
   }
   return command
-    .addOption(new Option('--set <name=value>', 'set any config from docs/configuration.md').argParser(collect))
+    .addOption(
+      new Option('--set <name=value>', 'set any config from docs/reference/configuration.md').argParser(collect),
+    )
     .option('--hints', 'print example commands for several clients')
     .option('--stop-with-stdin', 'stop when standard input closes, for example when the parent process exits')
     .option('--reset', 'delete all data of the node first; asks for confirmation')

@@ -84,7 +84,7 @@ export async function entryOf(
       const at = hostPort({ host, port })
       throw new Failure(
         `${what} would be sent unencrypted to ${at}; ` +
-          `enable TLS on that port (docs/security.md), or use http://${at} to allow it`,
+          `enable TLS on that port (docs/operations/security.md), or use http://${at} to allow it`,
       )
     }
   const open = { ...tls, check: () => undefined, checkSecrets: guard('user credentials') }

@@ -72,7 +72,7 @@ function configNameHint(message: string): string | undefined {
   const [, kind, name] = /Unknown (topic|group) config name: (\S+)$/.exec(message) ?? []
   if (name === undefined) return undefined
   const near = nearest(name, Object.keys(kind === 'topic' ? topicConfigs : groupConfigs))
-  return near === undefined ? 'docs/configuration.md lists all' : `did you mean ${near}?`
+  return near === undefined ? 'docs/reference/configuration.md lists all' : `did you mean ${near}?`
 }
 
 function hintFor({ error, message }: KafkaError, { suggest }: Attempt): string | undefined {

@@ -38,7 +38,9 @@ function checkProperty(path: string, property: string, value: string): void {
   const only = ONLY_VALUES.get(name)
   if (!SECURITY_PROPERTY.test(property) || SUPPORTED.has(name) || value.toUpperCase() === only) return
   const problem = only === undefined ? 'is not supported' : `must be ${only}`
-  throw usage(`${path}: ${withoutSecret(property)} ${problem} for the source's registry; see "Schemas" in docs/link.md`)
+  throw usage(
+    `${path}: ${withoutSecret(property)} ${problem} for the source's registry; see "Schemas" in docs/guides/link.md`,
+  )
 }
 
 /** Its credentials and TLS settings have the names that Confluent's serializers use. */

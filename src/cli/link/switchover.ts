@@ -119,7 +119,8 @@ export function promoteAction(world: LinkWorld, given: SwitchGiven, command: Com
     })
     if (result.late.length > 0) {
       throw new Failure(
-        'the topics are promoted, but the source changed after the last check; stop its clients, and see "Late writes" in docs/link.md',
+        'the topics are promoted, but the source changed after the last check; stop its clients, ' +
+          'and see "Late writes" in docs/guides/link.md',
       )
     }
   })

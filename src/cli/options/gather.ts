@@ -156,6 +156,6 @@ function unknown(place: string, name: string, known: readonly string[]): Error {
   const absent = findKafkaOnly(name)
   if (absent !== undefined) return usage(`${place}: this setting is not supported: ${absent.why}`)
   const near = nearest(name, known)
-  const hint = near === undefined ? 'docs/configuration.md lists all' : `did you mean ${near}?`
+  const hint = near === undefined ? 'docs/reference/configuration.md lists all' : `did you mean ${near}?`
   return usage(`${place}: there is no such setting; ${hint}`)
 }

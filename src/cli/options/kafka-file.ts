@@ -105,7 +105,7 @@ function leaveOut(key: string, text: string, file: string, notes: Notes): void {
   if (soundsLikeSecurity(key)) {
     throw usage(
       `${file}: ${key} looks like a security setting, and this node does not know it, so it would not be enforced; ` +
-        'correct the name (docs/configuration.md lists all), or remove the line',
+        'correct the name (docs/reference/configuration.md lists all), or remove the line',
     )
   }
   notes.add(key, NO_SUCH_SETTING)

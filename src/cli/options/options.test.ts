@@ -81,7 +81,7 @@ auto.create.topics.enable = false
   test('refuses what it does not know, with the place and the nearest name', () => {
     refused(() => given(toml('num.partition = 1')), /chronik\.toml: num\.partition.*num\.partitions\?/)
     refused(() => given(toml('retention.ms = 1')), /did you mean log\.retention\.ms\?/)
-    refused(() => given(toml('zzz = 1')), /docs\/configuration\.md/)
+    refused(() => given(toml('zzz = 1')), /docs\/reference\/configuration\.md/)
     refused(() => given(toml('node.id = 1979-05-27')), /chronik\.toml: node\.id: give it as text/)
     refused(() => given({ file: { name: 'x', content: 3 } }), /not a table/)
   })

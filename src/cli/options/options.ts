@@ -1,5 +1,5 @@
 // The one table of what a node can be told at its start: every broker config under Kafka's name, and a few settings of the
-// process itself. The configuration file, the environment, the flags, the help and docs/configuration.md all come from it.
+// process itself. The configuration file, the environment, the flags, the help and docs/reference/configuration.md all come from it.
 
 import { allBrokerConfigs } from '../../base/config/broker-configs.ts'
 import { listenerConfigName } from '../../base/config/listener-configs.ts'

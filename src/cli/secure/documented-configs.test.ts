@@ -27,7 +27,7 @@ const nameOf = (line: string): string | undefined => line.split('=')[0]?.trim()
 
 for (const page of ['security.md', 'tls.md', 'authentication.md']) {
   test(`the examples of ${page} are accepted`, async () => {
-    const text = readFileSync(join(import.meta.dirname, '../../../docs', page), 'utf8')
+    const text = readFileSync(join(import.meta.dirname, '../../../docs/operations', page), 'utf8')
     const examples = [...text.matchAll(/```toml\n([^`]*)```/g)]
     assert.ok(examples.length > 0)
     for (const [, example = ''] of examples) {

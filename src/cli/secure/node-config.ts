@@ -106,7 +106,7 @@ function configText(node: SecuredNode): string {
     `super.users = "User:${ADMIN};${principalText(TOKEN_BEARER)}"`,
     `http.token.file = ${file(TOKEN_FILE)}`,
     'http.api = "all"',
-    '# /metrics names topics, groups and users. Prometheus needs a user and ACLs (docs/security.md).',
+    '# /metrics names topics, groups and users. Prometheus needs a user and ACLs (docs/operations/security.md).',
     'http.metrics = "rights"',
     ...(isLoopback(http.host) ? [] : ['http.encryption = "required"']),
     '',

@@ -62,7 +62,7 @@ export function banner(facts: BannerFacts): string {
   const plain = facts.listeners.find(({ securityProtocol: one = 'PLAINTEXT' }) => one === 'PLAINTEXT')
   const bootstrap = plain?.advertised
   if (bootstrap === undefined) {
-    return [...head, '', 'Clients need TLS or SASL settings to connect; see docs/security.md.'].join('\n')
+    return [...head, '', 'Clients need TLS or SASL settings to connect; see docs/operations/security.md.'].join('\n')
   }
   return [...head, '', ...pasteLines(hostPort(bootstrap))].join('\n')
 }

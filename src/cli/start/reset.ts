@@ -23,7 +23,7 @@ export async function holdsData(directory: string, disk: Disk): Promise<boolean>
   if (names.includes(KAFKAS) && !names.some(isOfNode)) {
     throw new Failure(
       `${directory} holds Apache Kafka data, which Chronik cannot open; give another directory with --data-dir. ` +
-        'docs/coming-from-kafka.md explains how to migrate topics',
+        'docs/getting-started/coming-from-kafka.md explains how to migrate topics',
     )
   }
   return names.some((name) => name !== LOCK_FILE)

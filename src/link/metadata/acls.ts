@@ -130,7 +130,7 @@ export async function syncAcls(scope: LinkScope, options: SyncOptions): Promise<
     if (wanted.length === 0 && differences.refusal === undefined) return { count: 0, problems }
     throw new LinkError(
       'the source has ACLs and this cluster has no authorizer, so every client could read the copies; ' +
-        'set authorizer.class.name here (docs/acls.md)',
+        'set authorizer.class.name here (docs/operations/acls.md)',
     )
   }
   const ledger = await Ledger.read(scope, 'acl')

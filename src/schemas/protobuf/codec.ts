@@ -76,7 +76,7 @@ function messageOfRecord(
   if (fits !== declaresAllFields(other, body)) return { type: fits ? type : other }
   const warning =
     `decoded as ${type.typeName}, but it is ${other.typeName} if its producer counts maps and groups in ` +
-    'message indexes, as protoc does; see "Message indexes" in docs/schema-compatibility.md'
+    'message indexes, as protoc does; see "Message indexes" in docs/reference/schema-compatibility.md'
   return { type, warning }
 }
 

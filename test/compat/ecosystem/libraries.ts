@@ -11,7 +11,7 @@ const debezium = (name: string): string => `io.debezium:${name}:3.7.1.Final`
 const spark = (name: string): string => `org.apache.spark:${name}_2.13:4.0.0`
 const LOG4J = ['log4j-slf4j-impl', 'log4j-core'].map((name) => `org.apache.logging.log4j:${name}:2.25.1`)
 
-/** Maven coordinates. docs/ecosystem.md names these versions. */
+/** Maven coordinates. docs/guides/ecosystem.md names these versions. */
 const libraries = {
   streams: [kafka('kafka-clients'), kafka('kafka-streams'), ...LOG4J],
   // The file connectors work only with the Connect of their own version.

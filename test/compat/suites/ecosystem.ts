@@ -1,5 +1,5 @@
 // Frameworks that are built on Kafka: at least once with a few records on one node, and exactly once on three nodes under kills.
-// docs/ecosystem.md reports what runs here.
+// docs/guides/ecosystem.md reports what runs here.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

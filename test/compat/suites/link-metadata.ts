@@ -1,4 +1,4 @@
-// A link from a secured Apache Kafka, with only the ACLs that docs/link.md asks for: authentication, check, verify and metadata.
+// A link from a secured Apache Kafka, with only the ACLs that docs/guides/link.md asks for: authentication, check, verify and metadata.
 
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'

@@ -14,22 +14,22 @@ const root = path.resolve(import.meta.dirname, '../../..')
 
 /** Each page, with the script that creates what the page takes for granted. The first starts the node, and the last restarts it. */
 const PAGES: Readonly<Record<string, string>> = {
-  'docs/security.md':
+  'docs/operations/security.md':
     'mkdir bucket etc && openssl rand -hex 32 > etc/secret && openssl rand -hex 16 > prometheus-password',
   'README.md': 'chronik topic delete orders --yes',
-  'docs/command-line.md': `echo '[{"id":"1"}]' > orders.json
+  'docs/guides/command-line.md': `echo '[{"id":"1"}]' > orders.json
     printf 'Prices of January;;\\n\\nArticle;Price\\nM5;1,50\\nM6;2,10\\n' > prices.csv
     printf '#!/bin/sh\\ncat >> shipped\\n' > ship.sh && chmod +x ship.sh
     echo '{"type": "record", "name": "Order", "fields": []}' > order.avsc
     chronik topic create prices`,
-  'docs/queues.md': '',
-  'docs/operations.md': `chronik topic delete orders --yes
+  'docs/guides/queues.md': '',
+  'docs/operations/production.md': `chronik topic delete orders --yes
     chronik topic create payments --partitions 3 && echo paid | chronik produce payments`,
-  'docs/acls.md': '',
-  'docs/quotas.md': '',
-  'docs/tiered-storage.md': 'echo first | chronik produce orders',
-  'docs/backup.md': 'mkdir backups && head -c 32 /dev/urandom | base64 > backup.key',
-  'docs/authentication.md': 'rm alice.properties alice.kcat',
+  'docs/operations/acls.md': '',
+  'docs/operations/quotas.md': '',
+  'docs/operations/tiered-storage.md': 'echo first | chronik produce orders',
+  'docs/operations/backup.md': 'mkdir backups && head -c 32 /dev/urandom | base64 > backup.key',
+  'docs/operations/authentication.md': 'rm alice.properties alice.kcat',
 }
 
 /** The start of a command, and why it is not run. */

@@ -122,7 +122,7 @@ async function dump(context: Context, tiered: TieredTopic): Promise<void> {
   }
 }
 
-/** As docs/bucket.md describes them: a line that names the parts with their lengths, then the parts. */
+/** As docs/internals/bucket.md describes them: a line that names the parts with their lengths, then the parts. */
 function partsOf(extras: Buffer): readonly { readonly name: string; readonly content: Buffer }[] {
   let at = extras.indexOf('\n') + 1
   const { parts } = JSON.parse(extras.toString('utf8', 0, at)) as {

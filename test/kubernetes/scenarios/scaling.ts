@@ -1,4 +1,4 @@
-// The cluster grows and shrinks under load, by the steps in docs/kubernetes.md. The pods that stay must not restart.
+// The cluster grows and shrinks under load, by the steps in docs/operations/kubernetes.md. The pods that stay must not restart.
 
 import assert from 'node:assert/strict'
 import type { ClusterStatus } from '../../../src/admin/cluster-status.ts'

@@ -1,5 +1,5 @@
 // The disk of one node is lost for good: its claim is made anew, and the node takes part again once it is told which directory is gone
-// (docs/kubernetes.md, "A lost disk").
+// (docs/operations/kubernetes.md, "A lost disk").
 
 import { release } from './installation.ts'
 import { lostDirectory } from './lost-directory.ts'

@@ -1,4 +1,4 @@
-// A rolling restart as docs/operations.md describes it, with the commands that it names, under load: no client notices.
+// A rolling restart as docs/operations/production.md describes it, with the commands that it names, under load: no client notices.
 
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { restart } from '../restarting.ts'

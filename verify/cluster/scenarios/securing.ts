@@ -1,5 +1,5 @@
-// From an open cluster to a secured one, as docs/security.md describes it, with the files that `chronik secure init` makes: first each node
-// also lets in who logs in, then clients move, then nobody else gets in. No produce fails.
+// From an open cluster to a secured one, as docs/operations/security.md describes it, with the files that `chronik secure init` makes:
+// first each node also lets in who logs in, then clients move, then nobody else gets in. No produce fails.
 
 import path from 'node:path'
 import { randomText } from '../../../src/env/node/random-text.ts'

@@ -1,6 +1,6 @@
-// A cluster of the released build becomes one of today's, node by node, goes back, and becomes one of today's for good, under load and
-// as docs/operations.md describes it, but that one node of each round is killed. Restarts of the released build alone are done as well, in
-// the same run: no client may be told of anything that those don't tell it. Then the upgrade is finalized, and clients that are
+// A cluster of the released build becomes one of today's, node by node, goes back, and becomes one of today's for good, under load and as
+// docs/operations/production.md describes it, but that one node of each round is killed. Restarts of the released build alone are done as
+// well, in the same run: no client may be told of anything that those don't tell it. Then the upgrade is finalized, and clients that are
 // already connected use transactions and the new groups.
 
 import path from 'node:path'

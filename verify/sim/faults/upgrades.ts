@@ -1,5 +1,5 @@
-// Nodes that change their build: one by itself, or all in turn, as docs/operations.md has an operator do it. Each build goes on with
-// what the other has written.
+// Nodes that change their build: one by itself, or all in turn, as docs/operations/production.md has an operator do it. Each build goes
+// on with what the other has written.
 
 import type { ClusterAdmin } from '../../../src/admin/cluster-admin.ts'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'

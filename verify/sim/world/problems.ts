@@ -2,7 +2,7 @@
 
 import type { AnomalyName } from '../../../src/chaos/history/anomaly.ts'
 
-/** What each of them means; `docs/simulation.md` shows this table. */
+/** What each of them means; `docs/internals/simulation.md` shows this table. */
 export const problemMeanings = {
   'two-leaders': 'One epoch had two leaders.',
   'double-vote': 'A replica voted twice in one term.',

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. Load them with `rule_files`; what each means and what to do is in docs/alerts.md, under the name
+# Alert rules for Prometheus. Load them with `rule_files`; what each means and what to do is in docs/operations/alerts.md, under the name
 # that `runbook` gives. Each cluster is a job of its own whose name begins with "chronik". Severity `critical`: clients are
 # refused or soon will be, or records are in danger; `warning`: act today.
 # alerts.test.yaml beside this file shows when each of them fires: promtool test rules alerts.test.yaml
@@ -15,7 +15,7 @@ groups:
           description: >-
             Only {{ $value }} of the nodes respond, which is not a majority. Partitions without a majority of their
             replicas accept no records.
-          runbook: docs/alerts.md#chronikquorumlost
+          runbook: docs/operations/alerts.md#chronikquorumlost
 
       - alert: ChronikNoController
         expr: max by (job) (chronik_controller_id) < 0
@@ -26,7 +26,7 @@ groups:
           description: >-
             No responding node knows a controller. Topics can't be created or changed, and starting nodes can't
             register.
-          runbook: docs/alerts.md#chronikquorumlost
+          runbook: docs/operations/alerts.md#chronikquorumlost
 
       - alert: ChronikPartitionsOffline
         expr: sum without (shard) (chronik_partitions_offline) > 0
@@ -36,7 +36,7 @@ groups:
           summary: "{{ $labels.instance }}: {{ $value }} partitions are offline"
           description: >-
             The node has replicas of {{ $value }} partitions without a known leader. They can't be written or read.
-          runbook: docs/alerts.md#chronikpartitionsoffline
+          runbook: docs/operations/alerts.md#chronikpartitionsoffline
 
       - alert: ChronikUnderMinIsr
         expr: sum without (shard) (chronik_partitions_under_min_isr) > 0
@@ -45,7 +45,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value }} partitions reject acks=all"
           description: The node leads {{ $value }} partitions whose ISR is smaller than their min.insync.replicas.
-          runbook: docs/alerts.md#chronikunderminisr
+          runbook: docs/operations/alerts.md#chronikunderminisr
 
       - alert: ChronikUnderReplicated
         expr: sum by (job) (chronik_partitions_under_replicated) > 0
@@ -56,7 +56,7 @@ groups:
           description: >-
             For five minutes, {{ $value }} partitions have had a replica that is down or lagging. They are available,
             but tolerate fewer failures.
-          runbook: docs/alerts.md#chronikunderreplicated
+          runbook: docs/operations/alerts.md#chronikunderreplicated
 
       - alert: ChronikNodeDown
         expr: up{job=~"chronik.*"} == 0
@@ -67,7 +67,7 @@ groups:
           description: >-
             The node, its machine or the network path to it is down. The other nodes keep serving while they are a
             majority.
-          runbook: docs/alerts.md#chroniknodedown
+          runbook: docs/operations/alerts.md#chroniknodedown
 
       - alert: ChronikShardDown
         expr: count without (shard) (chronik_shard_up == 0)
@@ -76,7 +76,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value }} shards are down"
           description: Shards of the machine hang or fail to start; /readyz and the log give the reason.
-          runbook: docs/alerts.md#chroniksharddown
+          runbook: docs/operations/alerts.md#chroniksharddown
 
       - alert: ChronikNodeNotReady
         expr: min without (shard) (chronik_ready) == 0
@@ -85,7 +85,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is running but not ready"
           description: The node has not been ready for five minutes; /readyz gives the reason.
-          runbook: docs/alerts.md#chroniknodenotready
+          runbook: docs/operations/alerts.md#chroniknodenotready
 
       - alert: ChronikLinkDown
         expr: min without (shard) (chronik_peer_up) == 0 unless on (job) up == 0 unless on (job) chronik_shard_up == 0
@@ -94,7 +94,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot reach node {{ $labels.node }}"
           description: All nodes are up, but this one cannot reach the Raft port of node {{ $labels.node }}.
-          runbook: docs/alerts.md#chroniklinkdown
+          runbook: docs/operations/alerts.md#chroniklinkdown
 
       - alert: ChronikLeadershipFlapping
         expr: count by (job) (max by (job, topic, partition) (delta(chronik_partition_epoch[30m])) > 10)
@@ -104,7 +104,7 @@ groups:
           description: >-
             In 30 minutes, {{ $value }} partitions had more than ten new leader epochs each. Every leader change delays
             clients.
-          runbook: docs/alerts.md#chronikleadershipflapping
+          runbook: docs/operations/alerts.md#chronikleadershipflapping
 
       - alert: ChronikReassignmentStuck
         expr: max by (job) (chronik_reassignment_stalled_seconds) > 900
@@ -113,7 +113,7 @@ groups:
           summary: "{{ $labels.job }}: a partition reassignment is stuck"
           description: >-
             A reassignment has not advanced for 15 minutes. "chronik cluster reassignments" shows which one, and why.
-          runbook: docs/alerts.md#chronikreassignmentstuck
+          runbook: docs/operations/alerts.md#chronikreassignmentstuck
 
       - alert: ChronikRemovalStuck
         expr: max by (job) (chronik_nodes_leaving) > 0 and max by (job) (chronik_reassignments) == 0
@@ -122,7 +122,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: the removal of a node is stuck"
           description: For 15 minutes, a node has been leaving the cluster while no partition was moving.
-          runbook: docs/alerts.md#chronikreassignmentstuck
+          runbook: docs/operations/alerts.md#chronikreassignmentstuck
 
   - name: chronik-disk
     rules:
@@ -132,7 +132,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk is full"
           description: The node rejects writes until disk space is freed. Acknowledged records are safe.
-          runbook: docs/alerts.md#chronikdiskfull
+          runbook: docs/operations/alerts.md#chronikdiskfull
 
       - alert: ChronikDiskNearlyFull
         expr: min without (shard) (chronik_disk_free_bytes / chronik_disk_size_bytes) < 0.1
@@ -141,7 +141,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the disk is free"
           description: Less than 10% of the file system of the data directory is free.
-          runbook: docs/alerts.md#chronikdiskfull
+          runbook: docs/operations/alerts.md#chronikdiskfull
 
       - alert: ChronikDiskFilling
         expr: >-
@@ -153,7 +153,7 @@ groups:
           summary: "{{ $labels.instance }}: the disk will be full within a day"
           description: >-
             At the rate of the last six hours, the file system of the data directory will be full in less than 24 hours.
-          runbook: docs/alerts.md#chronikdiskfull
+          runbook: docs/operations/alerts.md#chronikdiskfull
 
       - alert: ChronikSlowSync
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(chronik_journal_sync_duration_seconds_bucket[5m]))) > 0.1
@@ -163,7 +163,7 @@ groups:
           summary: "{{ $labels.instance }}: fsync takes {{ $value | humanizeDuration }}"
           description: >-
             The p99 latency of journal fsyncs is {{ $value | humanizeDuration }}, and produce requests wait for them.
-          runbook: docs/alerts.md#chronikslowsync
+          runbook: docs/operations/alerts.md#chronikslowsync
 
       - alert: ChronikDiskStalled
         expr: max without (shard) (chronik_journal_unsynced_seconds) > 5
@@ -172,7 +172,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the disk is stalled"
           description: A journal write has been waiting for the disk for {{ $value | humanizeDuration }}.
-          runbook: docs/alerts.md#chronikslowsync
+          runbook: docs/operations/alerts.md#chronikslowsync
 
       - alert: ChronikDamagedLogs
         expr: sum without (shard) (chronik_damaged_logs) > 0
@@ -182,7 +182,7 @@ groups:
           description: >-
             The disk returned data that differs from what was written. The node is repairing the logs from their
             leaders.
-          runbook: docs/alerts.md#chronikdamagedlogs
+          runbook: docs/operations/alerts.md#chronikdamagedlogs
 
       - alert: ChronikSuspectReplicas
         expr: sum without (shard) (chronik_suspect_replicas) > 0
@@ -193,7 +193,7 @@ groups:
           description: >-
             After damage to its journal, the node has had {{ $value }} replicas for ten minutes that have not yet
             recovered from the other replicas.
-          runbook: docs/alerts.md#chroniksuspectreplicas
+          runbook: docs/operations/alerts.md#chroniksuspectreplicas
 
   - name: chronik-bucket
     rules:
@@ -206,7 +206,7 @@ groups:
           description: >-
             Segments have waited for {{ $value | humanizeDuration }} without any being uploaded. They stay on the
             disk, which fills up.
-          runbook: docs/alerts.md#chronikcopystalled
+          runbook: docs/operations/alerts.md#chronikcopystalled
 
       - alert: ChronikBucketFenced
         expr: max without (shard) (chronik_remote_fenced) > 0
@@ -217,7 +217,7 @@ groups:
           description: >-
             This cluster is a copy, was moved or rolled back, or another copy of it holds the bucket lease. It uploads and deletes
             nothing, so its disks fill up.
-          runbook: docs/alerts.md#chronikbucketfenced
+          runbook: docs/operations/alerts.md#chronikbucketfenced
 
       - alert: ChronikBackupBehind
         expr: chronik_backup_behind_seconds > 60
@@ -227,7 +227,7 @@ groups:
           summary: "{{ $labels.instance }}: the backup lags by {{ $value | humanizeDuration }}"
           description: >-
             If the cluster were lost now, the records that it acknowledged during that time would be lost too.
-          runbook: docs/alerts.md#chronikbackupbehind
+          runbook: docs/operations/alerts.md#chronikbackupbehind
 
       - alert: ChronikClusterLinkDown
         expr: count by (job) (chronik_link_up == 0)
@@ -237,7 +237,7 @@ groups:
           summary: "{{ $labels.job }}: {{ $value }} linked topics are not being copied"
           description: >-
             The link process is down, or partitions have stopped.
-          runbook: docs/alerts.md#chronikclusterlinkdown
+          runbook: docs/operations/alerts.md#chronikclusterlinkdown
 
       - alert: ChronikClusterLinkBehind
         expr: max by (job) (chronik_link_lag_seconds and chronik_link_up == 1) > 60
@@ -247,7 +247,7 @@ groups:
           summary: "{{ $labels.job }}: the link lags by {{ $value | humanizeDuration }}"
           description: >-
             A failover would lose the records that the source acknowledged during that time.
-          runbook: docs/alerts.md#chronikclusterlinkbehind
+          runbook: docs/operations/alerts.md#chronikclusterlinkbehind
 
       - alert: ChronikClusterLinkIncomplete
         expr: >-
@@ -259,7 +259,7 @@ groups:
           summary: "{{ $labels.job }}: the link leaves out topics, group offsets or metadata"
           description: >-
             They would be missing or out of date after a failover.
-          runbook: docs/alerts.md#chronikclusterlinkincomplete
+          runbook: docs/operations/alerts.md#chronikclusterlinkincomplete
 
       - alert: ChronikBucketNotCleaned
         expr: sum without (shard) (increase(chronik_remote_delete_errors_total[1h])) > 0
@@ -268,7 +268,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: nothing can be deleted from the bucket"
           description: Deletions from the bucket have been failing for three hours. Expired objects remain and cost money.
-          runbook: docs/alerts.md#chronikcopystalled
+          runbook: docs/operations/alerts.md#chronikcopystalled
 
   - name: chronik-clients
     rules:
@@ -283,7 +283,7 @@ groups:
           description: >-
             The lag of consumer group {{ $labels.group }} on {{ $labels.topic }} has been growing for half an hour, and
             is now {{ $value | humanize }} records.
-          runbook: docs/alerts.md#chronikconsumerlaggrowing
+          runbook: docs/operations/alerts.md#chronikconsumerlaggrowing
 
       - alert: ChronikQueueLagGrowing
         expr: >-
@@ -296,7 +296,7 @@ groups:
           description: >-
             The lag of share group {{ $labels.group }} on {{ $labels.topic }} has been growing for half an hour, and is
             now {{ $value | humanize }} records.
-          runbook: docs/alerts.md#chronikqueuelaggrowing
+          runbook: docs/operations/alerts.md#chronikqueuelaggrowing
 
       - alert: ChronikTransactionOpenTooLong
         expr: max by (job, instance) (chronik_partitions_oldest_transaction_age_seconds) > 300
@@ -307,7 +307,7 @@ groups:
           description: >-
             The transaction holds back the last stable offset of a partition that this node leads, so read_committed
             consumers of that partition receive nothing newer.
-          runbook: docs/alerts.md#chroniktransactionopentoolong
+          runbook: docs/operations/alerts.md#chroniktransactionopentoolong
 
       # The totals are stored with the queue, so each is compared with its earlier value on whichever node reported it.
       - alert: ChronikQueueDiscardsRecords
@@ -327,7 +327,7 @@ groups:
           description: >-
             In the last 15 minutes, share group {{ $labels.group }} gave up on {{ $value | humanize }} records that were
             rejected or ran out of delivery attempts. They are not delivered again, and no dead-letter topic has them.
-          runbook: docs/alerts.md#chronikqueuediscardsrecords
+          runbook: docs/operations/alerts.md#chronikqueuediscardsrecords
 
       - alert: ChronikDeadLettersStuck
         expr: max by (job, group, topic) (chronik_share_awaiting_dead_letter_records) > 0
@@ -338,7 +338,7 @@ groups:
           description: >-
             Records of share group {{ $labels.group }} have been waiting for their dead letters for 10 minutes. They keep
             their record locks, so the partition eventually stops delivering.
-          runbook: docs/alerts.md#chronikdeadlettersstuck
+          runbook: docs/operations/alerts.md#chronikdeadlettersstuck
 
       - alert: ChronikThrottling
         expr: sum by (job, instance, listener) (rate(chronik_throttled_seconds_total[5m])) > 0.2
@@ -349,7 +349,7 @@ groups:
           description: >-
             Reading from client connections is paused for {{ $value | humanizeDuration }} per second in total, because
             an in-flight limit is reached.
-          runbook: docs/alerts.md#chronikthrottling
+          runbook: docs/operations/alerts.md#chronikthrottling
 
       - alert: ChronikConnectionsRefused
         expr: sum by (job, instance, listener) (increase(chronik_connections_refused_total[5m])) > 0
@@ -358,7 +358,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: connections to {{ $labels.listener }} are refused"
           description: More clients are trying to connect than max.connections or max.connections.per.ip allows.
-          runbook: docs/alerts.md#chronikconnectionsrefused
+          runbook: docs/operations/alerts.md#chronikconnectionsrefused
 
       - alert: ChronikCertificateExpires
         expr: min without (shard) (chronik_certificate_left_seconds) < 14 * 86400
@@ -368,7 +368,7 @@ groups:
           summary: "{{ $labels.instance }}: the TLS certificate of {{ $labels.listener }} expires soon"
           description: >-
             The certificate expires in {{ $value | humanizeDuration }}. After that, clients refuse to connect.
-          runbook: docs/alerts.md#chronikcertificateexpires
+          runbook: docs/operations/alerts.md#chronikcertificateexpires
 
   - name: chronik-process
     rules:
@@ -384,7 +384,7 @@ groups:
           description: >-
             The p99 event loop delay is {{ $value | humanizeDuration }}. After a stall of one second, the other nodes
             consider this node down.
-          runbook: docs/alerts.md#chronikeventloopstalled
+          runbook: docs/operations/alerts.md#chronikeventloopstalled
 
       - alert: ChronikDescriptorsLow
         expr: max without (shard) (process_open_fds{job=~"chronik.*"} / process_max_fds) > 0.8
@@ -393,7 +393,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the file descriptors are in use"
           description: Without free file descriptors the node can neither accept connections nor open files.
-          runbook: docs/alerts.md#chronikdescriptorslow
+          runbook: docs/operations/alerts.md#chronikdescriptorslow
 
       - alert: ChronikMemoryHigh
         expr: max without (shard) (process_resident_memory_bytes{job=~"chronik.*"}) > 2 * 1024 * 1024 * 1024
@@ -402,7 +402,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanize1024 }}B of memory"
           description: This is more than a node should use with the default limits.
-          runbook: docs/alerts.md#chronikmemoryhigh
+          runbook: docs/operations/alerts.md#chronikmemoryhigh
 
       - alert: ChronikRestarting
         expr: max without (shard) (changes(process_start_time_seconds{job=~"chronik.*"}[30m])) > 2
@@ -410,4 +410,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} was started {{ $value }} times in half an hour"
           description: The process keeps exiting; its log gives the reason.
-          runbook: docs/alerts.md#chronikrestarting
+          runbook: docs/operations/alerts.md#chronikrestarting
