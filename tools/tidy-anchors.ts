@@ -24,7 +24,10 @@ export const docAnchors: Rule = {
         const target = page === '' ? path : normalize(join(dirname(path), page))
         // The changelog links to pages at the top of docs/, where they were when it was written.
         const name = target.replace('operations.md', 'production.md').replace('docs', '')
-        const moved = path === 'CHANGELOG.md' ? pages.find((one) => one.path.endsWith(name))?.path : undefined
+        const moved =
+          path === 'CHANGELOG.md'
+            ? pages.find((one) => one.path !== target && one.path.endsWith(name))?.path
+            : undefined
         if (anchors.get(moved ?? target)?.includes(anchor) === true) return []
         const detail = `${target} has no heading #${anchor}`
         return [{ rule: 'doc-anchors', path, line: 0, detail }]
