@@ -1,0 +1,109 @@
+// Test support: a clock and timers that move only when the test says so. It suits one component over fakes; tests of whole nodes
+// use the simulation.
+
+import type { Clock, Host, Timer, Timers } from '../env.ts'
+
+interface Scheduled {
+  readonly dueMs: number
+  readonly callback: () => void
+}
+
+export interface FakeClockOptions {
+  /** Where the wall clock starts. */
+  readonly nowMs?: number
+  /** Where the monotonic clock starts. By default it differs from the wall clock, so that code that confuses them fails. */
+  readonly monotonicMs?: number
+  /** How many promise continuations run after each timer. Fewer are faster, but a long chain may continue after the next timer. */
+  readonly microtasks?: number
+}
+
+/** Longer than any chain of promises that a step of a test starts. */
+const MICROTASKS = 200
+
+/** It is a `Clock` and `Timers`, and also an env with `clock`, `timers` and `host`. */
+export class FakeClock implements Clock, Timers {
+  readonly #microtasks: number
+  /** In the order of their creation, which decides between timers that are due together. */
+  readonly #scheduled = new Set<Scheduled>()
+  #monotonicMs: number
+  #wallOffsetMs: number
+
+  constructor({ nowMs = 1_700_000_000_000, monotonicMs = 1_000, microtasks = MICROTASKS }: FakeClockOptions = {}) {
+    this.#monotonicMs = monotonicMs
+    this.#wallOffsetMs = nowMs - monotonicMs
+    this.#microtasks = microtasks
+  }
+
+  readonly nowMs = (): number => this.#monotonicMs + this.#wallOffsetMs
+  readonly monotonicMs = (): number => this.#monotonicMs
+  readonly soon = (callback: () => void): Timer => this.after(0, callback)
+  readonly after = (delayMs: number, callback: () => void): Timer => {
+    const scheduled = { dueMs: this.#monotonicMs + delayMs, callback }
+    this.#scheduled.add(scheduled)
+    return { cancel: () => void this.#scheduled.delete(scheduled) }
+  }
+
+  readonly clock: Clock = this
+  readonly timers: Timers = this
+  /** Throws a fatal error, so that the test sees it. */
+  readonly host: Host = {
+    fatal(message: string, cause?: unknown): never {
+      throw new Error(message, { cause })
+    },
+    memoryBytes: () => 0,
+    cpuSeconds: () => 0,
+    descriptors: () => Promise.resolve(undefined),
+    compute: (work) => work(),
+    watchLoop: () => () => {},
+  }
+
+  /** Timers that have neither fired nor been cancelled. */
+  get timerCount(): number {
+    return this.#scheduled.size
+  }
+
+  /** Runs the timers that are due now, and the promises that they settle. */
+  settle(): Promise<void> {
+    return this.advance(0)
+  }
+
+  /** Lets `ms` pass. Each timer fires at its time, and the promises that it settles continue before the next one fires. */
+  async advance(ms: number): Promise<void> {
+    const untilMs = this.#monotonicMs + ms
+    await flushPromises(this.#microtasks)
+    while (this.#fireNext(untilMs)) await flushPromises(this.#microtasks)
+    this.#monotonicMs = Math.max(this.#monotonicMs, untilMs)
+  }
+
+  /** Moves to the earliest timer and fires it, synchronously. Returns the milliseconds that passed. */
+  fireNext(): number {
+    const startMs = this.#monotonicMs
+    this.#fireNext(Infinity)
+    return this.#monotonicMs - startMs
+  }
+
+  /** Lets `ms` pass as in a frozen process: the timers that fall due fire late, in the next `advance`. */
+  stall(ms: number): void {
+    this.#monotonicMs += ms
+  }
+
+  /** Sets the wall clock alone forward or back. */
+  jump(ms: number): void {
+    this.#wallOffsetMs += ms
+  }
+
+  #fireNext(untilMs: number): boolean {
+    let next: Scheduled | undefined
+    for (const one of this.#scheduled) if (next === undefined || one.dueMs < next.dueMs) next = one
+    if (next === undefined || next.dueMs > untilMs) return false
+    this.#scheduled.delete(next)
+    this.#monotonicMs = Math.max(this.#monotonicMs, next.dueMs)
+    next.callback()
+    return true
+  }
+}
+
+/** Lets chains of settled promises continue, without firing a timer. */
+export async function flushPromises(microtasks = MICROTASKS): Promise<void> {
+  for (let i = 0; i < microtasks; i++) await Promise.resolve()
+}
