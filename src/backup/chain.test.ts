@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import type { ObjectList } from '../objects/object-store.ts'
 import { listBases } from './bases.ts'
 import { allChunks, openTail } from './chain.ts'
@@ -60,11 +61,10 @@ test('of two writers the one that is behind ends, and what counts is whole', asy
 test('a backup is opened as of a time', async () => {
   const store = new MemoryStore()
   const env = writerEnv()
-  let nowMs = 1_000
-  const clock = { nowMs: () => nowMs, monotonicMs: () => nowMs }
+  const clock = new FakeClock({ nowMs: 1_000 })
   const writer = await openWriter(store, { env: { ...env, clock }, pageChunks: 2 })
-  for (; nowMs <= 5_000; nowMs += 1_000) {
-    await writeChunk(writer, [pieceOf(nowMs / 1_000, nowMs / 1_000 + 1)])
+  for (let second = 1; second <= 5; second++, clock.stall(1_000)) {
+    await writeChunk(writer, [pieceOf(second, second + 1)])
   }
   for (const [atMs, count] of [
     [999, 0],

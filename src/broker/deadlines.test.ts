@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { Deadlines } from './deadlines.ts'
 
 test('each comes in its time, over one timer', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const deadlines = new Deadlines(time)
   const start = time.clock.monotonicMs()
   const fired: [number, number][] = []
@@ -27,7 +27,7 @@ test('each comes in its time, over one timer', async () => {
 })
 
 test('one that is set while others fire is kept', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const deadlines = new Deadlines(time)
   const fired: string[] = []
   deadlines.after(10, () => {
@@ -39,7 +39,7 @@ test('one that is set while others fire is kept', async () => {
 })
 
 test('thousands that were cancelled leave those that wait in their order', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const deadlines = new Deadlines(time)
   const fired: number[] = []
   for (let i = 0; i < 5000; i++) {
@@ -55,7 +55,7 @@ test('thousands that were cancelled leave those that wait in their order', async
 })
 
 test('expired at once, or forgotten', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const deadlines = new Deadlines(time)
   let fired = 0
   deadlines.after(1000, () => fired++)

@@ -2,16 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Logger } from '../env/env.ts'
-import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { Housekeeping } from './housekeeping.ts'
 
 const HOUR_MS = 3_600_000
 
 function rig() {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const done: string[] = []
-  const errors: string[] = []
   let compacts: (pause: () => Promise<void>, name: string) => Promise<undefined> = async () => undefined
   const partition = (name: string) => ({
     applyRetention: async () => {
@@ -27,7 +26,7 @@ function rig() {
     producers: { expire: (ms: number) => void done.push(`expire ${name} ${ms}`) },
     checkpoint: () => void done.push(`snapshot ${name}`),
   })
-  const log = loggerInto(errors)
+  const log = new FakeLogger('error')
   const config = {
     'log.cleaner.backoff.ms': 15_000,
     'log.retention.check.interval.ms': HOUR_MS,
@@ -42,19 +41,7 @@ function rig() {
   })
   housekeeping.start()
   const compactWith = (body: typeof compacts): void => void (compacts = body)
-  return { time, done, errors, config, host, housekeeping, compactWith }
-}
-
-/** Keeps the errors that are logged. */
-function loggerInto(errors: string[]): Logger {
-  const log: Logger = {
-    debug() {},
-    info() {},
-    warn() {},
-    error: (_message, fields) => void errors.push(String(fields?.['error'])),
-    child: () => log,
-  }
-  return log
+  return { time, done, log, config, host, housekeeping, compactWith }
 }
 
 const count = (done: readonly string[], what: string): number => done.filter((one) => one === what).length
@@ -120,16 +107,16 @@ test('logs are compacted one after the other, with pauses, and never twice at on
 })
 
 test('what fails is told, keeps nothing else from being done, and is tried again', async () => {
-  const { time, done, errors, compactWith } = rig()
+  const { time, done, log, compactWith } = rig()
   compactWith(() => Promise.reject(new Error('no luck')))
   await time.advance(30_000)
   assert.deepEqual([count(done, 'compact a'), count(done, 'compact b')], [2, 2])
-  assert.equal(errors.length, 2)
-  assert.match(errors[0]!, /no luck/)
+  assert.equal(log.lines.length, 2)
+  assert.match(String(log.lines[0]?.fields['error']), /no luck/)
 })
 
 test('a compaction that is pausing when the broker closes goes no further', async () => {
-  const { time, errors, housekeeping, compactWith } = rig()
+  const { time, log, housekeeping, compactWith } = rig()
   let ended: unknown
   compactWith(async (pause) => {
     try {
@@ -143,7 +130,7 @@ test('a compaction that is pausing when the broker closes goes no further', asyn
   housekeeping.close()
   await time.advance(100)
   assert.match(String(ended), /the broker was closed/)
-  assert.deepEqual(errors, [])
+  assert.deepEqual(log.lines, [])
   assert.equal(time.timerCount, 0)
 })
 
@@ -170,10 +157,9 @@ test('while the disk of another node is full, retention does not wait for its in
 })
 
 test('retention that one partition has to wait for, or that fails, keeps no other from it', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const done: string[] = []
-  const errors: string[] = []
-  const log = loggerInto(errors)
+  const log = new FakeLogger('error')
   const partition = (name: string, applied: () => Promise<boolean>) => ({
     applyRetention: () => {
       done.push(name)
@@ -203,7 +189,7 @@ test('retention that one partition has to wait for, or that fails, keeps no othe
   housekeeping.start()
   await time.advance(12_000)
   assert.deepEqual(done, ['stuck', 'failing', 'fine'])
-  assert.match(errors[0]!, /no luck/)
+  assert.match(String(log.lines[0]?.fields['error']), /no luck/)
   // The one that waits is not asked again.
   await time.advance(10_000)
   assert.deepEqual(done, ['stuck', 'failing', 'fine', 'failing', 'fine'])
@@ -212,7 +198,7 @@ test('retention that one partition has to wait for, or that fails, keeps no othe
 })
 
 test('thousands of partitions with nothing to do leave others their turns', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   let looked = 0
   const partition = {
     applyRetention: () => Promise.resolve(++looked < 0),
@@ -222,7 +208,7 @@ test('thousands of partitions with nothing to do leave others their turns', asyn
     producers: { expire: () => {} },
     checkpoint: () => {},
   }
-  const log = loggerInto([])
+  const log = new FakeLogger('error')
   let turns = 0
   const soon = (callback: () => void) => {
     turns++

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import { openController, portsOf, silent } from '../controller/testing/controller-double.ts'
+import { openController, portsOf } from '../controller/testing/controller-double.ts'
 import { logIdOf, OFFSETS_TOPIC } from '../controller/metadata/metadata-image.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import type { LogSpec } from '../replicated-log/replicated-log.ts'
 import { LogHostDouble, type ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
 import { StoreError } from '../storage/store.ts'
@@ -48,7 +49,7 @@ async function setUp(onTurn = (): void => {}) {
     })
   const groupEvents: string[] = []
   const partitions = new Partitions({
-    env: { ...ports, timers: { ...time.timers, soon }, log: silent },
+    env: { ...ports, timers: { ...time.timers, soon }, log: new FakeLogger() },
     nodeId: asNodeId(1),
     host,
     metadata: controller,

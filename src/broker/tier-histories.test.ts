@@ -8,10 +8,11 @@ import { asLogId, asOffset, type Offset } from '../base/brand.ts'
 import { resolveTopicConfigs } from '../base/config/resolve.ts'
 import { Metrics } from '../base/metrics/registry.ts'
 import { Prng } from '../env/sim/prng.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ObjectStoreError } from '../objects/object-store.ts'
 import { OldSegments } from '../partition/retention/old-segments.ts'
 import type { RemoteLog } from '../replicated-log/remote-log.ts'
-import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
 import type { SegmentInfo } from '../storage/store.ts'
 import { TierCleaner, type TieredReplica as CleanedReplica } from '../tiering/clean/clean.ts'
 import type { TierMetadata } from '../tiering/clean/clean-metadata.ts'
@@ -45,13 +46,13 @@ interface Node {
 
 class World {
   readonly #random: Prng
-  readonly #time = new VirtualTime()
+  readonly #time = new FakeClock()
   readonly #group = new TieredReplicas(LOG, [300, 450, 700])
   readonly #register = new TierRegisterDouble()
   readonly #store = new MemoryObjects()
   readonly #nodes: readonly Node[]
   /** What a node logged as such. */
-  readonly #errors: string[] = []
+  readonly #log = new FakeLogger('error')
   /** Objects with the records that the log has; whatever is lost may make them others. */
   readonly #same = new Set<string>()
   #isCutOff = false
@@ -74,14 +75,7 @@ class World {
   #start(replica: TieredReplica): Node {
     const { hear, stateOf, change } = this.#register.node()
     replica.beforeRead = () => this.#step()
-    const log = {
-      debug: () => {},
-      info: () => {},
-      warn: () => {},
-      child: () => log,
-      error: (message: string, fields?: object) => void this.#errors.push(`${message} ${JSON.stringify(fields)}`),
-    }
-    const env = { ...this.#time, random: this.#random, log }
+    const env = { ...this.#time, random: this.#random, log: this.#log }
     const store = this.#store
     const lists = new TierLists(store, { itemsMax: 20 })
     const older: Pick<RemoteLog, 'oldest' | 'state'> = {
@@ -239,7 +233,7 @@ class World {
 
   #background(done: Promise<void>): void {
     done.catch((error: unknown) => {
-      if (!(error instanceof ObjectStoreError)) this.#errors.push(String(error))
+      if (!(error instanceof ObjectStoreError)) this.#log.error(String(error))
     })
   }
 
@@ -273,7 +267,7 @@ class World {
   // What must hold.
 
   #check(): void {
-    assert.deepEqual(this.#errors, [])
+    assert.deepEqual(this.#log.texts, [])
     if (this.#isDeleted) return
     const { logStart, end, replicas } = this.#group
     const state = this.#register.inForce(LOG)

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Clock } from '../env/env.ts'
 import type { OutgoingRequest } from '../env/outgoing-http.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { grantedTokens } from './oauth-tokens.ts'
 
 test('connections share a token for half its life, and no failure is remembered', async () => {
-  let nowMs = 0
+  const clock = new FakeClock()
   const requests: OutgoingRequest[] = []
   const responses = [
     [200, '{"access_token":"one","expires_in":10}'],
@@ -19,13 +19,13 @@ test('connections share a token for half its life, and no failure is remembered'
     return { status, headers: {}, body: Buffer.from(body) }
   }
   const token = grantedTokens(
-    { clock: { monotonicMs: () => nowMs } as Clock, http: { send } },
+    { clock, http: { send } },
     { url: 'https://id/token', clientId: 'a', clientSecret: 'b', scope: 'x&y', authorities: undefined },
   )
   assert.deepEqual([...(await Promise.all([token(), token()])), await token()], ['one', 'one', 'one'])
   assert.equal(requests[0]?.body, 'grant_type=client_credentials&scope=x%26y')
   assert.equal(requests[0]?.headers?.['authorization'], 'Basic YTpi')
-  nowMs = 5000
+  clock.stall(5000)
   await assert.rejects(token(), { name: 'Error', message: /status 503/ })
   await assert.rejects(token(), { code: 'refused', message: /invalid_client/ })
   await assert.rejects(token(), /\(HTTP status 400\)/)

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { ReplicatedLogDouble } from '../replicated-log/testing/double.ts'
-import { VirtualTime } from '../replicated-log/testing/virtual-time.ts'
 import { openController } from './testing/controller-double.ts'
 
 test('a cluster whose first append is refused is formed once there is room', async () => {
-  const [log, time] = [new ReplicatedLogDouble(), new VirtualTime()]
+  const [log, time] = [new ReplicatedLogDouble(), new FakeClock()]
   log.refuseWith = 'storage-full'
   let open = false
   const opening = openController({ log, time }).finally(() => (open = true))

@@ -154,7 +154,7 @@ test('poll returns the first wanted result or else the last, and ends at an erro
   const policy = { delay: 10, attemptsMax: 5 }
   const results = Promise.all([
     poll(time, policy, ({ attempt }) => attempt >= 2 && attempt),
-    poll(time, { ...policy, until: (attempt: number) => attempt === 3 }, async ({ attempt }) => attempt),
+    poll(time, { ...policy, until: (attempt) => attempt === 3 }, async ({ attempt }: RetryLoop) => attempt),
     poll(time, { ...policy, until: () => false }, ({ attempt }) => attempt),
   ])
   await time.advance(100)

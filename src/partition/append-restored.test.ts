@@ -6,7 +6,7 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { ATTRIBUTES_AT, stampBatch } from '../records/batch-header.ts'
 import { at as readAt, completed, producer, produced, refusal, values } from './testing/asking.ts'
-import { batchOf, fixture, NOW_MS } from './testing/fixture.ts'
+import { batchOf, fixture } from './testing/fixture.ts'
 
 const RESTORING = { 'chronik.restoring': true }
 const DAY_MS = 86_400_000
@@ -61,12 +61,12 @@ test('during a restore nobody else writes and nothing expires; afterwards no bat
   assert.equal(refusal(partition, batchOf(['new'])), ErrorCode.NOT_ENOUGH_REPLICAS)
   const last = batchAt(0, 1, producer(7))
   partition.restore({ records: last.slice(), at: 0 })
-  clock.ms = NOW_MS + 10 * DAY_MS
+  clock.jump(10 * DAY_MS)
   assert.equal(await partition.applyRetention(), false)
   partition.config = { ...partition.config, 'chronik.restoring': false }
   const stranger = partition.restore({ records: batchAt(1, 1), at: 1 })
   assert.deepEqual([stranger.kind, 'error' in stranger && stranger.error], ['refused', ErrorCode.INVALID_REQUEST])
-  clock.ms = NOW_MS
+  clock.jump(-10 * DAY_MS)
   const next = produced(partition, batchOf(['next'], producer(7)))
   assert.deepEqual([next.baseOffset, await next.completed], [1, ErrorCode.NONE])
   assert.deepEqual(await values(partition.fetch(readAt(0))), ['0:record 0', '1:next'])

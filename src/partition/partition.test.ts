@@ -154,7 +154,7 @@ test('a duplicate answers the append time of the original', () => {
     return result.logAppendTimeMs
   }
   assert.equal(timeOf(), NOW_MS)
-  clock.ms += 5_000
+  clock.stall(5_000)
   assert.equal(timeOf(), NOW_MS)
 })
 
@@ -326,7 +326,7 @@ test('retention reaches records without a time too, counted over a change of the
   await produced(partition, batchOf(['a'], { timestampsMs: [-1] })).completed
   log.loseLeadership()
   assert.equal(await partition.applyRetention(), false)
-  clock.ms += 1001
+  clock.stall(1001)
   log.lead()
   assert.equal(await partition.applyRetention(), true)
   assert.equal(log.logStart, 1)
@@ -335,7 +335,7 @@ test('retention reaches records without a time too, counted over a change of the
 test('without a cleanup policy everything is kept, and records can still be deleted', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000, 'cleanup.policy': [] } })
   await produced(partition, batchOf(['a', 'b'])).completed
-  clock.ms += 1001
+  clock.stall(1001)
   assert.equal(await partition.applyRetention(), false)
   assert.deepEqual([partition.isCompacted, log.logStart], [false, 0])
   assert.deepEqual(await partition.deleteRecords(1), { error: 0, logStart: 1 })
@@ -344,7 +344,7 @@ test('without a cleanup policy everything is kept, and records can still be dele
 test('retention that is raised while a check runs keeps the records', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
   await produced(partition, batchOf(['a'])).completed
-  clock.ms += 1001
+  clock.stall(1001)
   partition.producers.keepPast = () => {
     partition.config = { ...partition.config, 'retention.ms': -1 }
     return Promise.resolve(true)
@@ -356,7 +356,7 @@ test('retention that is raised while a check runs keeps the records', async () =
 test('retention moves the log start of an established leader only', async () => {
   const { log, clock, partition } = fixture({ config: { 'retention.ms': 1000 } })
   await produced(partition, batchOf(['a'])).completed
-  clock.ms += 1001
+  clock.stall(1001)
   log.loseLeadership()
   assert.equal(await partition.applyRetention(), false)
   log.lead({ established: false })

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { DiskHealth } from './disk-health.ts'
-import { ManualTimers } from './testing/manual-timers.ts'
 
 const two = asNodeId(2)
 
 class Watched {
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   /** What the node said of itself, and what it was told to do. */
   readonly trace: string[] = []
   /** Flushes that have not ended. */
@@ -41,7 +41,7 @@ class Watched {
 test('a disk that answers is asked four times a second, and says nothing after the first word', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
-  await watched.time.pass(5_000)
+  await watched.time.advance(5_000)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
   assert.ok(watched.diskHealth.fit)
 })
@@ -50,21 +50,21 @@ test('a disk that does not answer for a second is stalled: said once, handed ove
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
-  await watched.time.pass(999)
+  await watched.time.advance(999)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
-  await watched.time.pass(1)
+  await watched.time.advance(1)
   assert.deepEqual(watched.takeTrace(), ['say 1 1', 'unfit', 'hand over'])
   assert.ok(!watched.diskHealth.fit)
-  await watched.time.pass(500)
+  await watched.time.advance(500)
   assert.deepEqual(watched.takeTrace(), ['hand over', 'hand over'])
   assert.equal(watched.flushes.length, 1)
   watched.recover()
-  await watched.time.pass(0)
+  await watched.time.advance(0)
   assert.deepEqual(watched.takeTrace(), ['fit'])
   assert.ok(!watched.diskHealth.mayTakeOver, 'not at once: it may stall again')
-  await watched.time.pass(5_250)
+  await watched.time.advance(5_250)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
-  await watched.time.pass(5_000)
+  await watched.time.advance(5_000)
   assert.deepEqual(watched.takeTrace(), [])
 })
 
@@ -74,37 +74,37 @@ test('a disk that stalls again and again is slow: it is given longer each time, 
   const stall = async (): Promise<number> => {
     watched.stalls = true
     let ms = 0
-    for (; watched.diskHealth.fit && ms < 10_000; ms += 250) await watched.time.pass(250)
+    for (; watched.diskHealth.fit && ms < 10_000; ms += 250) await watched.time.advance(250)
     watched.recover()
-    await watched.time.pass(250)
+    await watched.time.advance(250)
     return ms - 250
   }
   const taken: number[] = []
   for (let i = 0; i < 5; i++) taken.push(await stall())
   assert.deepEqual(taken, [1_000, 2_000, 2_000, 2_000, 2_000])
-  await watched.time.pass(51_000)
+  await watched.time.advance(51_000)
   assert.equal(await stall(), 1_000)
 })
 
 test('how long a flush takes is known, also while it is out', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
-  await watched.time.pass(1_000)
+  await watched.time.advance(1_000)
   assert.equal(watched.diskHealth.syncMs, 0)
   watched.stalls = true
-  await watched.time.pass(750)
+  await watched.time.advance(750)
   assert.equal(watched.diskHealth.syncMs, 500)
-  await watched.time.pass(5_000)
+  await watched.time.advance(5_000)
   assert.equal(watched.diskHealth.syncMs, 1_000, 'no more is waited for')
   watched.recover()
-  await watched.time.pass(1_000)
+  await watched.time.advance(1_000)
   assert.ok(watched.diskHealth.syncMs > 800, 'it may be as slow again')
-  await watched.time.pass(60_000)
+  await watched.time.advance(60_000)
   assert.ok(watched.diskHealth.syncMs < 1)
   watched.stalls = true
-  await watched.time.pass(60_000)
+  await watched.time.advance(60_000)
   watched.recover()
-  await watched.time.pass(20_000)
+  await watched.time.advance(20_000)
   assert.ok(watched.diskHealth.syncMs < 100, 'a long stall is forgotten as soon as a short one')
 })
 
@@ -112,12 +112,12 @@ test('a slow disk that stalls again later is given its second again', async () =
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
-  await watched.time.pass(900)
+  await watched.time.advance(900)
   watched.recover()
   watched.stalls = true
-  await watched.time.pass(900)
+  await watched.time.advance(900)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
-  await watched.time.pass(350)
+  await watched.time.advance(350)
   assert.deepEqual(watched.takeTrace(), ['say 1 1', 'unfit', 'hand over'])
 })
 
@@ -125,11 +125,11 @@ test('a full disk is said, and handed over until it has room; but somebody must 
   const watched = new Watched()
   watched.diskHealth.start()
   watched.full = true
-  await watched.time.pass(600)
+  await watched.time.advance(600)
   assert.deepEqual(watched.takeTrace(), ['say 1 0', 'say 1 2', 'hand over', 'hand over'])
   assert.deepEqual([watched.diskHealth.fit, watched.diskHealth.mayTakeOver], [true, false])
   watched.full = false
-  await watched.time.pass(600)
+  await watched.time.advance(600)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
   assert.ok(watched.diskHealth.mayTakeOver)
 })
@@ -138,22 +138,22 @@ test('time in which the process itself stood still says nothing of its disk', as
   const watched = new Watched()
   watched.stalls = true
   watched.diskHealth.start()
-  await watched.time.pass(300)
-  watched.time.stand(60_000)
-  await watched.time.pass(0)
+  await watched.time.advance(300)
+  watched.time.stall(60_000)
+  await watched.time.advance(0)
   assert.ok(watched.diskHealth.fit)
   watched.recover()
-  await watched.time.pass(0)
+  await watched.time.advance(0)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
 })
 
 test('a node that is about to stop is unfit at once, whatever its disk does', async () => {
   const watched = new Watched()
   watched.diskHealth.start()
-  await watched.time.pass(10)
+  await watched.time.advance(10)
   watched.diskHealth.leave()
   assert.deepEqual(watched.takeTrace(), ['say 1 0', 'say 1 1', 'unfit', 'hand over'])
-  await watched.time.pass(300)
+  await watched.time.advance(300)
   assert.ok(!watched.diskHealth.fit)
 })
 
@@ -165,9 +165,9 @@ test('a node that has ended asks and says nothing any more', async () => {
   watched.diskHealth.close()
   watched.diskHealth.leave()
   watched.recover()
-  await watched.time.pass(5_000)
+  await watched.time.advance(5_000)
   assert.deepEqual(watched.takeTrace(), [])
-  assert.equal(watched.time.size, 0)
+  assert.equal(watched.time.timerCount, 0)
 })
 
 test('a peer is unfit while it says so, in this version or a later one; a new process of it has said nothing', () => {
@@ -199,7 +199,7 @@ test('a node says while what it creates is a suspect; who has not said otherwise
   assert.equal(watched.takeTrace().at(-1), 'say 1 4')
   assert.ok(watched.diskHealth.mayTakeOver)
   watched.suspect = false
-  await watched.time.pass(250)
+  await watched.time.advance(250)
   assert.deepEqual(watched.takeTrace(), ['say 1 0'])
   const { diskHealth } = watched
   assert.ok(!diskHealth.isPeerTrusted(two))

@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
-import type { Logger, Timers } from '../env/env.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { Formation, PlaceTaken, type FormedCluster } from './formation.ts'
 import { decodeStatus, encodeStatus, type FormationStatus } from './formation-status.ts'
 
@@ -26,31 +27,18 @@ const STATUS: FormationStatus = {
 class Node {
   readonly replaced = new Map<string, string>()
   readonly said: { readonly to: number; readonly status: FormationStatus }[] = []
-  readonly warnings: string[] = []
+  readonly log = new FakeLogger('warn')
   readonly successors: string[] = []
   readonly places: unknown[] = []
   whole = true
   noteFails = false
   placeFails = false
-  #due: (() => void) | undefined
+  readonly #time = new FakeClock()
   readonly formation: Formation
 
   constructor(options: { formed?: FormedCluster; directory?: string; present?: string } = {}) {
     const { formed, directory = 'd1', present = directory } = options
-    const timers: Timers = {
-      after: (_ms, callback) => {
-        this.#due = callback
-        return { cancel: () => (this.#due = undefined) }
-      },
-      soon: () => assert.fail('nothing is soon'),
-    }
-    const log: Logger = {
-      debug: () => {},
-      info: () => {},
-      warn: (text) => void this.warnings.push(text),
-      error: () => {},
-      child: () => log,
-    }
+
     const current = (voter: string): string => this.replaced.get(voter) ?? voter
     const accept = async (ids: readonly string[]): Promise<void> => {
       await Promise.resolve()
@@ -59,8 +47,8 @@ class Node {
     }
     const { replaced } = this
     this.formation = new Formation({
-      timers,
-      log,
+      timers: this.#time,
+      log: this.log,
       self: { nodeId: asNodeId(1), directoryId: directory, presentId: present },
       peers: [1, 2, 3].map((id) => ({ nodeId: asNodeId(id), host: 'h', port: id })),
       formed,
@@ -96,9 +84,7 @@ class Node {
   }
 
   tick(): void {
-    const due = this.#due
-    this.#due = undefined
-    due?.()
+    this.#time.fireNext()
   }
 }
 
@@ -111,12 +97,12 @@ test('a new disk is noted, durably, before its node hears so; it is news once', 
   const node = new Node({ formed: FORMED })
   const asks = { formed: null, asks: 'd2+1.new' }
   assert.deepEqual(await node.hear(2, asks, 'new'), [[2], [2, 'd2+1.new']])
-  assert.deepEqual(node.warnings, ['a replacement disk is taking the place of a lost one'])
+  assert.deepEqual(node.log.messages, ['a replacement disk is taking the place of a lost one'])
   await node.hear(2, asks, 'new')
-  assert.equal(node.warnings.length, 1)
+  assert.equal(node.log.messages.length, 1)
   node.noteFails = true
   assert.deepEqual(await node.hear(3, { formed: null, asks: 'd3+1.new' }, 'new'), [[3, 'd2+1.new']])
-  assert.equal(node.warnings.length, 3)
+  assert.equal(node.log.messages.length, 3)
 })
 
 test('nobody takes the place of another node, or speaks for a directory that is not its own', async () => {

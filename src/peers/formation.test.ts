@@ -3,7 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import type { Logger, Timers } from '../env/env.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { Formation, FormationError, type FormedCluster } from './formation.ts'
 import type { NodeIdentity, PeerAddress } from './transport/transport.ts'
 
@@ -22,13 +23,13 @@ class Founder {
   readonly identity: NodeIdentity
   readonly formation: Formation
   readonly said: Statement[] = []
-  readonly warnings: string[] = []
+  readonly log = new FakeLogger('warn')
   readonly adopted: FormedCluster[] = []
   /** Durable writes that have not ended; `adopt` waits while `slow`. */
   readonly writing: { end: () => void; fail: (error: Error) => void }[] = []
   slow = false
   outcome: FormedCluster | FormationError | undefined
-  #due: (() => void) | undefined
+  readonly #time = new FakeClock()
 
   constructor(
     id: number,
@@ -37,23 +38,10 @@ class Founder {
   ) {
     const nodeId = asNodeId(id)
     this.identity = { nodeId, directoryId: directory, bootId: `b${id}` }
-    const timers: Timers = {
-      after: (_ms, callback) => {
-        this.#due = callback
-        return { cancel: () => (this.#due = undefined) }
-      },
-      soon: () => assert.fail('nothing is soon'),
-    }
-    const log: Logger = {
-      debug: () => {},
-      info: () => {},
-      warn: (text: string, fields?: object) => void this.warnings.push(`${text} ${JSON.stringify(fields)}`),
-      error: () => {},
-      child: () => log,
-    }
+
     this.formation = new Formation({
-      timers,
-      log,
+      timers: this.#time,
+      log: this.log,
       self: { nodeId, directoryId: directory, presentId: directory },
       store: {
         replacedDirectories: { all: [], current: (voter) => voter, accept: () => Promise.resolve() },
@@ -92,13 +80,11 @@ class Founder {
   }
 
   get waits(): boolean {
-    return this.#due !== undefined
+    return this.#time.timerCount > 0
   }
 
   tick(): void {
-    const due = this.#due
-    this.#due = undefined
-    due?.()
+    this.#time.fireNext()
   }
 
   get refusal(): string {
@@ -160,9 +146,9 @@ test('as long as one is missing nothing is formed; who is waited for is said, bu
   await talk([first, second], 199)
   assert.deepEqual(first.adopted, [])
   assert.deepEqual(first.formation.missing, [third.identity.nodeId])
-  assert.deepEqual(first.warnings, [])
+  assert.deepEqual(first.log.texts, [])
   await talk([first, second], 1)
-  assert.deepEqual(first.warnings, [
+  assert.deepEqual(first.log.texts, [
     'the cluster is not formed yet: all nodes must be up for the first start {"missing":"3"}',
   ])
   await talk([first, second, third])
@@ -221,7 +207,7 @@ test('what is not durable yet is told to nobody', async () => {
   await talk([first, second, third], 201)
   assert.equal(first.writing.length, 1, 'one cluster, once')
   assert.deepEqual(
-    [first, second, third].flatMap(({ warnings }) => warnings),
+    [first, second, third].flatMap(({ log }) => log.lines),
     [],
     'none is missing',
   )
@@ -387,7 +373,7 @@ for (const id of [1, 2]) {
     await talk(nodes, 202)
     for (const node of nodes) {
       assert.equal(node.outcome, undefined)
-      const warnings = node.warnings.filter((line) => line.includes('lost its data'))
+      const warnings = node.log.texts.filter((line) => line.includes('lost its data'))
       assert.ok(warnings.length > 0)
       for (const line of warnings) assert.ok(line.endsWith(`{"lost":"${id}"}`), line)
     }
@@ -405,7 +391,7 @@ test('where nothing was lost nothing is said of it', async () => {
   await talk(nodes)
   for (const node of nodes) {
     assert.ok(node.outcome !== undefined && !(node.outcome instanceof FormationError))
-    assert.deepEqual(node.warnings, [])
+    assert.deepEqual(node.log.texts, [])
   }
 })
 

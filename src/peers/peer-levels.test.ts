@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../base/brand.ts'
+import { FakeClock, flushPromises } from '../env/testing/fake-clock.ts'
 import { CallError, type CallHandler } from './rpc.ts'
 import { CallMethod } from './methods.ts'
 import { PeerLevels } from './peer-levels.ts'
-import { ManualTimers, settled } from './testing/manual-timers.ts'
 
 const PEER = asNodeId(2)
 
 /** One node that asks, and what the other one answers to its questions, in turn. */
 class Requester {
-  readonly timers = new ManualTimers()
+  readonly timers = new FakeClock()
   readonly answers: (() => Promise<Uint8Array>)[] = []
   asked = 0
   handler: CallHandler | undefined
@@ -49,7 +49,7 @@ test('a build says its levels and its version', async () => {
   one.answers.push(() => Promise.resolve(answer))
   one.levels.peerUp(PEER)
   assert.equal(one.levels.of(PEER), undefined)
-  await settled()
+  await flushPromises()
   // The clock stands at 1,000.
   const knownSinceMs = 500
   assert.deepEqual(one.levels.of(PEER), {
@@ -65,7 +65,7 @@ test('a later build may say more', async () => {
   const later = Buffer.from(`0003${'0002'}${'0007'}02${hex('9')}${'0000000000000064'}00ffff`, 'hex')
   one.answers.push(() => Promise.resolve(later))
   one.levels.peerUp(PEER)
-  await settled()
+  await flushPromises()
   assert.deepEqual(one.levels.of(PEER), { levels: { min: 2, max: 7 }, version: '9', knownSinceMs: 900, lastCall: 0 })
 })
 
@@ -74,7 +74,7 @@ test('a build that does not say for how long it has known its levels has known t
   const short = Buffer.from(`0000${'0001'}${'0002'}02${hex('9')}00`, 'hex')
   one.answers.push(() => Promise.resolve(short))
   one.levels.peerUp(PEER)
-  await settled()
+  await flushPromises()
   assert.equal(one.levels.of(PEER)?.knownSinceMs, one.timers.monotonicMs())
 })
 
@@ -84,9 +84,9 @@ test('who never heard of the question knows the first level; any other failure s
   one.answers.push(fails('this node is closing'), fails('no method 12 here yet'))
   one.levels.peerUp(PEER)
   for (const asked of [1, 2, 3]) {
-    await settled()
+    await flushPromises()
     assert.deepEqual([one.asked, one.levels.of(PEER)], [asked, undefined])
-    await one.timers.pass(200)
+    await one.timers.advance(200)
   }
   assert.deepEqual(one.levels.of(PEER), {
     levels: { min: 1, max: 1 },
@@ -94,14 +94,14 @@ test('who never heard of the question knows the first level; any other failure s
     lastCall: 0,
     knownSinceMs: one.timers.monotonicMs(),
   })
-  assert.equal(one.timers.size, 0)
+  assert.equal(one.timers.timerCount, 0)
 })
 
 test('what a process said does not count for the next one', async () => {
   const one = new Requester()
   one.answers.push(fails('no method 12 here yet'))
   one.levels.peerUp(PEER)
-  await settled()
+  await flushPromises()
   one.levels.peerDown(PEER)
   assert.equal(one.levels.of(PEER), undefined)
   const late = Promise.withResolvers<Uint8Array>()
@@ -109,10 +109,10 @@ test('what a process said does not count for the next one', async () => {
   one.levels.peerUp(PEER)
   one.levels.peerUp(PEER)
   late.reject(new CallError('no method 12 here yet'))
-  await settled()
+  await flushPromises()
   assert.equal(one.levels.of(PEER), undefined)
   one.levels.close()
-  assert.equal(one.timers.size, 0)
+  assert.equal(one.timers.timerCount, 0)
 })
 
 test('a process that is gone, or whose successor is up, is asked no more; nor is any once the node closes', async () => {
@@ -120,21 +120,21 @@ test('a process that is gone, or whose successor is up, is asked no more; nor is
   const failure = 'too many calls in work'
   one.answers.push(fails(failure))
   one.levels.peerUp(PEER)
-  await settled()
-  assert.equal(one.timers.size, 1)
+  await flushPromises()
+  assert.equal(one.timers.timerCount, 1)
   const late = Promise.withResolvers<Uint8Array>()
   one.answers.push(() => late.promise, fails(failure))
   one.levels.peerUp(PEER)
-  assert.equal(one.timers.size, 0)
+  assert.equal(one.timers.timerCount, 0)
   one.levels.peerDown(PEER)
   late.reject(new CallError(failure))
-  await settled()
-  assert.equal(one.timers.size, 0)
+  await flushPromises()
+  assert.equal(one.timers.timerCount, 0)
   one.levels.peerUp(PEER)
-  await settled()
-  assert.equal(one.timers.size, 1)
+  await flushPromises()
+  assert.equal(one.timers.timerCount, 1)
   one.levels.close()
-  assert.equal(one.timers.size, 0)
+  assert.equal(one.timers.timerCount, 0)
 })
 
 const hex = (text: string): string => Buffer.from(text).toString('hex')

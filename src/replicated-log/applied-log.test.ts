@@ -3,20 +3,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { leaderEpochAt } from '../records/batch-header.ts'
 import { buildBatch } from '../records/build.ts'
 import { fillerBatch } from '../records/filler.ts'
 import { AppliedLog } from './applied-log.ts'
 import { readRecordBatches } from './record-batches.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
-import { VirtualTime } from './testing/virtual-time.ts'
 
 const text = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
 
 /** Of each key the newest value. */
 function follower() {
   const log = new ReplicatedLogDouble()
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const state = new Map<string, string>()
   const begun = { count: 0 }
   const applied = new AppliedLog<{ key: string; value: string | undefined }>({

@@ -3,22 +3,21 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, asOffset } from '../base/brand.ts'
-import type { Logger } from '../env/env.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { errorName } from '../protocol/error-codes.ts'
 import { ProtocolError } from '../protocol/errors.ts'
 import { buildBatch } from '../records/build.ts'
 import { CoordinatorPartition, type CoordinatorState } from './coordinator-partition.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
-import { VirtualTime } from './testing/virtual-time.ts'
 
 const textOf = (bytes: Uint8Array | null): string => new TextDecoder().decode(bytes ?? undefined)
 
 function shardOver(log: ReplicatedLogDouble) {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const words: string[] = []
   const events: string[] = []
-  const note = (message: string): number => events.push(message)
-  const logger: Logger = { debug: note, info: note, warn: note, error: note, child: () => logger }
+  const logger = new FakeLogger('debug', ({ message }) => events.push(message))
   const state: CoordinatorState<string> = {
     encode: (word) => ({ key: null, value: Buffer.from(word) }),
     decode: ({ value }) => {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Logger } from '../env/env.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { ErrorCode, errorName } from '../protocol/error-codes.ts'
 import { type RoutedPartition, PartitionRouter } from './partition-router.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
@@ -18,9 +18,7 @@ class Shard implements RoutedPartition {
 /** Keys are the numbers of their partitions. */
 function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
   const topic = { partitions: options.partitions }
-  const warnings: string[] = []
-  const warn = (message: string): number => warnings.push(message)
-  const log: Logger = { debug: warn, info: warn, warn, error: warn, child: () => log }
+  const log = new FakeLogger()
   const router = new PartitionRouter({
     log,
     open: () => new Shard(),
@@ -36,7 +34,7 @@ function routerOf(options: { partitions?: number; created?: ErrorCode } = {}) {
     },
   })
   const answer = (key: string): string => errorName(router.route(key).errorCode)
-  return { router, warnings, answer }
+  return { router, log, answer }
 }
 
 test('a key leads to the shard of its partition while that serves here', () => {
@@ -72,5 +70,5 @@ test('whoever looks for a coordinator has its topic created', async () => {
   const refused = routerOf({ created: ErrorCode.INVALID_REPLICATION_FACTOR })
   const { errorCode, partition } = await refused.router.find('5')
   assert.deepEqual([errorName(errorCode), partition], ['COORDINATOR_NOT_AVAILABLE', -1])
-  assert.deepEqual(refused.warnings, ['the topic of words was not created'])
+  assert.deepEqual(refused.log.messages, ['the topic of words was not created'])
 })

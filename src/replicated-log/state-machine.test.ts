@@ -11,8 +11,8 @@ import { ReplicatedStateMachine, type StateDefinition } from './state-machine.ts
 import { ReplicatedLogDouble } from './testing/double.ts'
 import { StoreError } from '../storage/store.ts'
 import { MemoryStore } from './testing/memory-store.ts'
-import { VirtualTime } from './testing/virtual-time.ts'
 import { asLogId } from '../base/brand.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 
 /** A list of words; a word may be added once. */
 interface Words {
@@ -33,7 +33,7 @@ const add =
   ({ words }: Words) =>
     words.includes(word) ? { changes: [], response: 'known' } : { changes: [word], response: 'new' }
 
-function machineOver(log: ReplicatedLogDouble, time = new VirtualTime()) {
+function machineOver(log: ReplicatedLogDouble, time = new FakeClock()) {
   const applied: string[] = []
   const machine = new ReplicatedStateMachine({
     log,
@@ -203,7 +203,7 @@ test('over the group of one voter, a restart replays what was answered', async (
     voters: aloneIn(store),
   }
   const open = async () => {
-    const time = new VirtualTime()
+    const time = new FakeClock()
     const host = aloneOver(store, { time })
     const log = await host.open(spec)
     const machine = new ReplicatedStateMachine({ log, definition, env: time })
@@ -246,7 +246,7 @@ const SNAPSHOTS = {
   decode: (bytes: Uint8Array, offset: number): Words => ({ words: text.decode(bytes).split(' '), offset }),
 }
 
-function keptMachine(log: ReplicatedLogDouble, time = new VirtualTime()) {
+function keptMachine(log: ReplicatedLogDouble, time = new FakeClock()) {
   const restored: string[] = []
   const deaths: string[] = []
   const host = { fatal: (message: string) => deaths.push(message) as never }

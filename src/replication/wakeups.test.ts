@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../peers/testing/manual-timers.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { Wakeups } from './wakeups.ts'
 
 class Group {
@@ -32,7 +32,7 @@ class Group {
 }
 
 test('of many whose time has come, those go first whose turn was first, some in each tick', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   const now = time.monotonicMs()
@@ -42,17 +42,17 @@ test('of many whose time has come, those go first whose turn was first, some in 
   }
   const never = new Group('never', Infinity, trace)
   wakeups.deadlineMoved(never)
-  await time.pass(10)
+  await time.advance(10)
   assert.equal(trace.length, 64)
   assert.deepEqual(new Set(trace.slice(0, 50)), new Set(['early']))
-  await time.pass(10)
+  await time.advance(10)
   assert.equal(trace.length, 100)
-  await time.pass(10)
-  assert.equal(time.size, 0, 'nobody waits for anything')
+  await time.advance(10)
+  assert.equal(time.timerCount, 0, 'nobody waits for anything')
 })
 
 test('nobody is woken before its time', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   for (const ms of [15, 25, 45]) {
@@ -60,70 +60,70 @@ test('nobody is woken before its time', async () => {
   }
   const woken: string[][] = []
   for (let i = 0; i < 5; i++) {
-    await time.pass(10)
+    await time.advance(10)
     woken.push(trace.splice(0))
   }
   assert.deepEqual(woken, [[], ['15'], ['25'], [], ['45']])
 })
 
 test('who has something to send does so once a turn, unless it was shut', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   const [a, b] = ['a', 'b'].map((name) => new Group(name, Infinity, trace)) as [Group, Group]
   for (const group of [a, b, a]) wakeups.markDirty(group)
   wakeups.shut(b)
-  await time.pass(0)
+  await time.advance(0)
   assert.deepEqual(trace, ['pump a'])
   wakeups.markDirty(b)
-  await time.pass(0)
+  await time.advance(0)
   assert.deepEqual(trace, ['pump a', 'pump b'])
   wakeups.markDirty(a)
   wakeups.close()
-  await time.pass(100)
+  await time.advance(100)
   assert.equal(trace.length, 2)
 })
 
 test('the frames of a turn are flushed once, after all groups were pumped', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const trace: string[] = []
   const wakeups = new Wakeups({ clock: time, timers: time }, () => trace.push('flush'))
   for (const name of ['a', 'b']) wakeups.markDirty(new Group(name, Infinity, trace))
-  await time.pass(0)
+  await time.advance(0)
   assert.deepEqual(trace, ['pump a', 'pump b', 'flush'])
 })
 
 test('thousands that wait go in the order of their deadlines', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   const now = time.monotonicMs()
   // 7 and 2,000 have no common divisor: every deadline once, in no order.
   const deadlines = Array.from({ length: 2_000 }, (_, i) => now - ((i * 7) % 2_000))
   for (const ms of deadlines) wakeups.deadlineMoved(new Group(String(ms), ms, trace))
-  await time.pass(400)
+  await time.advance(400)
   assert.deepEqual(trace, deadlines.toSorted((a, b) => a - b).map(String))
 })
 
 test('commits that wait are told together within a tenth of a second, but not of a group that is shut', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   const [first, second, shut] = ['first', 'second', 'shut'].map((name) => new Group(name, Infinity, trace))
   wakeups.commitWaits(first!)
-  await time.pass(49)
+  await time.advance(49)
   for (const group of [first!, second!, shut!]) wakeups.commitWaits(group)
   wakeups.shut(shut!)
-  await time.pass(50)
+  await time.advance(50)
   assert.deepEqual(trace.splice(0), [])
-  await time.pass(1)
+  await time.advance(1)
   assert.deepEqual(trace.splice(0), ['commit first', 'commit second'])
   wakeups.commitWaits(second!)
-  await time.pass(100)
+  await time.advance(100)
   assert.deepEqual(trace.splice(0), ['commit second'])
   wakeups.commitWaits(first!)
   wakeups.close()
-  await time.pass(100)
+  await time.advance(100)
   assert.deepEqual(trace, [])
 })
 
@@ -133,7 +133,7 @@ for (const [count, withinMs] of [
   [1_000, 1_000],
 ] as const) {
   test(`${count} busy groups send no commit alone, and send it within ${withinMs} ms of their last append`, async () => {
-    const time = new ManualTimers()
+    const time = new FakeClock()
     const wakeups = new Wakeups({ clock: time, timers: time })
     const trace: string[] = []
     const groups = Array.from({ length: count }, () => new Group('busy', Infinity, trace))
@@ -142,22 +142,22 @@ for (const [count, withinMs] of [
         group.raft.end.offset++
         wakeups.commitWaits(group)
       }
-      await time.pass(withinMs / 2)
+      await time.advance(withinMs / 2)
     }
     assert.equal(trace.length, 0)
-    await time.pass(withinMs / 2)
-    assert.deepEqual([trace.length, time.size], [count, 0])
+    await time.advance(withinMs / 2)
+    assert.deepEqual([trace.length, time.timerCount], [count, 0])
   })
 }
 
 test('a late acknowledgement does not postpone the commit of a quiet group', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const wakeups = new Wakeups({ clock: time, timers: time })
   const trace: string[] = []
   const group = new Group('quiet', Infinity, trace)
   wakeups.commitWaits(group)
-  await time.pass(60)
+  await time.advance(60)
   wakeups.commitWaits(group)
-  await time.pass(40)
+  await time.advance(40)
   assert.deepEqual(trace, ['commit quiet'])
 })

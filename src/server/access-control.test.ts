@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../base/config/resolve.ts'
-import { silent } from '../controller/testing/controller-double.ts'
-import type { LogFields } from '../env/env.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
+import { FakeLogger } from '../env/testing/fake-logger.ts'
 import { AclIndex } from '../security/acl-index.ts'
 import { ALLOWS_ALL, quietly } from '../security/authorizer.ts'
 import { nodePrincipal } from '../security/principal.ts'
@@ -16,16 +16,15 @@ const requesterOf = (name: string) => ({
 })
 
 function controlled(rules: AclIndex | undefined, configs: Readonly<Record<string, string>> = {}) {
-  const lines: (readonly [message: string, fields: LogFields])[] = []
-  const log = { ...silent, info: (message: string, fields: LogFields = {}) => void lines.push([message, fields]) }
-  const clock = { ms: 0, nowMs: () => clock.ms, monotonicMs: () => clock.ms }
+  const log = new FakeLogger('info')
+  const clock = new FakeClock()
   const staticBroker = new Map(
     Object.entries({ 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer', ...configs }),
   )
   const authorizer = accessControl(resolveBrokerConfigs({ staticBroker }), { clock, log }, () => rules)
   const reads = (name: string, topic = 't'): boolean =>
     authorizer.allows(requesterOf(name), AclOperation.read, AclResource.topic, topic)
-  return { authorizer, clock, lines, reads }
+  return { authorizer, clock, lines: log.lines, reads }
 }
 
 test('without an authorizer everybody may do everything', () => {
@@ -49,12 +48,13 @@ test('until the rules are known, superusers and nodes alone are let in', () => {
 test('a refusal is logged once a minute, and what refuses nobody never', () => {
   const { authorizer, clock, lines, reads } = controlled(AclIndex.EMPTY)
   quietly(authorizer).allows(requesterOf('a'), AclOperation.read, AclResource.topic, 't')
-  assert.deepEqual(lines, [])
+  assert.equal(lines.length, 0)
   for (let i = 0; i < 5; i++) reads('a')
   assert.deepEqual(lines, [
-    [
-      'authorization denied',
-      {
+    {
+      level: 'info',
+      message: 'authorization denied',
+      fields: {
         event: 'access',
         principal: 'User:a',
         host: '10.0.0.1',
@@ -67,13 +67,13 @@ test('a refusal is logged once a minute, and what refuses nobody never', () => {
         resource: 'topic',
         name: 't',
       },
-    ],
+    },
   ])
   for (let i = 0; i < 1_000; i++) reads('a', `topic-${i}`)
   assert.equal(lines.length, 100)
-  clock.ms = 60_000
+  clock.stall(60_000)
   reads('a')
-  assert.deepEqual([lines.length, lines.at(-1)?.[1]['untold']], [101, 901])
+  assert.deepEqual([lines.length, lines.at(-1)?.fields['untold']], [101, 901])
   reads('a', 'x'.repeat(30_000))
-  assert.equal(lines.at(-1)?.[1]['name'], `${'x'.repeat(249)}…`)
+  assert.equal(lines.at(-1)?.fields['name'], `${'x'.repeat(249)}…`)
 })

@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../peers/testing/manual-timers.ts'
 import { NetError } from '../env/network.ts'
 import { HostNames } from '../env/node/host-names.ts'
 import { callHttp } from '../env/node/http-client.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { NodeNetwork } from '../env/node/node-network.ts'
 import { freePorts } from '../env/node/testing/free-ports.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { Chronik } from './chronik.ts'
 import { onceNamed } from './own-names.ts'
 
 function waiting(host: string, codes: readonly string[]) {
-  const timers = new ManualTimers()
+  const timers = new FakeClock()
   const { log } = nodeEnv({ log: { level: 'error' } })
   const said: string[] = []
   let tries = 0
@@ -31,7 +31,7 @@ function waiting(host: string, codes: readonly string[]) {
 test('a member waits until its own name leads to it', async () => {
   const codes = ['ENOTFOUND', 'ENOTFOUND', 'EADDRNOTAVAIL', '']
   const { timers, said, done } = waiting('n1.example', codes)
-  await timers.pass(1_000)
+  await timers.advance(1_000)
   assert.equal(await done, 'it listens')
   assert.deepEqual(said, [
     'its own host name n1.example does not resolve',
@@ -59,7 +59,7 @@ test('what stays as it is fails: a name after a minute, an address and a port th
   }
 })
 
-const timers = (one: ReturnType<typeof waiting>, ms: number): Promise<void> => one.timers.pass(ms)
+const timers = (one: ReturnType<typeof waiting>, ms: number): Promise<void> => one.timers.advance(ms)
 
 test('a node says why it does not reach the others while the cluster forms', async () => {
   const port = await freePorts(3)

@@ -1,7 +1,7 @@
 // Node 1 of one build calls nodes of another, and everything that either says is kept.
 
 import { asNodeId, type NodeId } from '../../src/base/brand.ts'
-import { ManualTimers } from '../../src/peers/testing/manual-timers.ts'
+import { FakeClock } from '../../src/env/testing/fake-clock.ts'
 import type { Tables } from './both-builds.ts'
 
 type Rpc = InstanceType<Tables['Rpc']>
@@ -20,7 +20,7 @@ export interface Talk {
 export async function talk(asking: Tables, serving: Tables, which: number): Promise<Talk> {
   const said: Uint8Array[] = []
   const heard: unknown[] = []
-  const timers = new ManualTimers()
+  const timers = new FakeClock()
   const endless = Promise.withResolvers<never>()
   const deliver = (chunks: readonly Uint8Array[], from: NodeId, to: Rpc, build: Tables): true => {
     const frame = Buffer.concat(chunks)

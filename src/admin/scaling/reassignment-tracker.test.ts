@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { asOffset, type NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
 import { METADATA_LOG_ID } from '../../controller/metadata/metadata-image.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { CatchUp } from '../../replication/catch-up/catch-ups.ts'
 import { ReassignmentTracker, type ReassignmentTrackerOptions } from './reassignment-tracker.ts'
 
@@ -15,9 +16,9 @@ test('a move keeps its progress while no leader reports it, until its step chang
   const metadataGroup = { initial: voters, voters, startOffset: asOffset(0), reassignment }
   const learner = { log: METADATA_LOG_ID, leader: 1 as NodeId, nodeId: 4 as NodeId }
   let reported: CatchUp[] = [{ ...learner, bytesDone: 900, bytesTotal: 1000, bytesPerSecond: 50 }]
-  let nowMs = 0
+  const time = new FakeClock()
   const tracker = new ReassignmentTracker({
-    env: { clock: { monotonicMs: () => nowMs }, timers: {} },
+    env: time,
     metadata: {
       image: { metadataGroup, reassignments: new Map() },
       brokerConfigs: () => ({ 'chronik.reassignment.max.bytes.per.second': LONG_MAX }),
@@ -30,7 +31,7 @@ test('a move keeps its progress while no leader reports it, until its step chang
     },
   } as unknown as ReassignmentTrackerOptions)
   const measure = async () => {
-    nowMs += 1000
+    time.stall(1000)
     const { moves, progress } = await tracker.measure()
     return [moves[0]!.state, progress.bytesRemaining]
   }

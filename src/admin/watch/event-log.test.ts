@@ -3,14 +3,15 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createLogger } from '../../env/node/logger.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { EventLog } from './event-log.ts'
 
 function setUp() {
-  let nowMs = 1_000_000
+  const time = new FakeClock({ nowMs: 1_000_000 })
   const lines: string[] = []
-  const events = new EventLog({ nowMs: () => nowMs, monotonicMs: () => nowMs })
+  const events = new EventLog(time)
   const log = events.watch(createLogger({ level: 'warn', write: (line) => lines.push(line) }))
-  return { events, log, lines, pass: (ms: number) => (nowMs += ms) }
+  return { events, log, lines, pass: (ms: number) => time.stall(ms) }
 }
 
 test('a line is an event, of the kind that it names', () => {

@@ -2,38 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Timer, Timers } from '../../env/env.ts'
 import { createLogger } from '../../env/node/logger.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { Event } from './cluster-watch.ts'
 import { Feed } from './feed.ts'
 
-/** Time passes when the test says so. */
-class Hand implements Timers {
-  #due: (() => void)[] = []
-
-  after(_delayMs: number, callback: () => void): Timer {
-    this.#due.push(callback)
-    return { cancel: () => void (this.#due = this.#due.filter((one) => one !== callback)) }
-  }
-
-  soon(callback: () => void): Timer {
-    return this.after(0, callback)
-  }
-
-  get waiting(): number {
-    return this.#due.length
-  }
-
-  async tick(): Promise<void> {
-    const due = this.#due
-    this.#due = []
-    for (const callback of due) callback()
-    await new Promise((resolve) => setImmediate(resolve))
-  }
-}
+const TICK_MS = 1_000
 
 function setUp(cluster: () => string, events: readonly Event[] = []) {
-  const timers = new Hand()
+  const timers = new FakeClock()
   let asked = 0
   const feed = new Feed({
     timers,
@@ -54,16 +31,16 @@ test('readers get the state, then what changes; without readers nothing is done'
   let state = '{"n":1}'
   const { feed, timers, asked } = setUp(() => state)
   const stream = feed.open()
-  assert.equal(timers.waiting, 0, 'nobody reads yet')
+  assert.equal(timers.timerCount, 0, 'nobody reads yet')
   const one = stream[Symbol.asyncIterator]()
-  await timers.tick()
+  await timers.advance(TICK_MS)
   assert.match(String((await one.next()).value), /^event: cluster\ndata: \{"n":1\}\n\nevent: stats\n/)
   state = '{"n":2}'
-  await timers.tick()
+  await timers.advance(TICK_MS)
   assert.match(String((await one.next()).value), /event: cluster\ndata: \{"n":2\}\n\n/)
   await one.return?.()
   const before = asked()
-  assert.equal(timers.waiting, 0)
+  assert.equal(timers.timerCount, 0)
   assert.equal(asked(), before)
 })
 
@@ -73,13 +50,13 @@ test('who does not read is cut off, the others go on', async () => {
   const lazy = feed.open()[Symbol.asyncIterator]()
   const keen = feed.open()[Symbol.asyncIterator]()
   for (let i = 0; i < 8; i++) {
-    await timers.tick()
+    await timers.advance(TICK_MS)
     assert.equal((await keen.next()).done, false)
   }
   assert.equal((await lazy.next()).done, true)
   feed.close()
   assert.equal((await keen.next()).done, true)
-  assert.equal(timers.waiting, 0)
+  assert.equal(timers.timerCount, 0)
 })
 
 test('there are so many readers and no more', () => {
@@ -98,7 +75,7 @@ test('each reader gets the events that its filter shows at the time', async () =
   const reader = feed.open(() => (event) => event.message === shown)[Symbol.asyncIterator]()
   await new Promise((resolve) => setImmediate(resolve))
   for (shown of ['first', 'second']) {
-    await timers.tick()
+    await timers.advance(TICK_MS)
     assert.deepEqual(String((await reader.next()).value).match(/first|second/g), [shown])
   }
   await reader.return?.()

@@ -2,15 +2,15 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { batchOf, produceRequest, rigFor } from '../testing/requests.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ProduceCoalescer } from './produce-coalescer.ts'
 
 const METADATA = Uint8Array.of(0, 3)
 
 class Client {
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   readonly queued: Uint8Array[] = []
   /** How many requests started together. */
   readonly groups: number[] = []
@@ -33,7 +33,7 @@ class Client {
   async stream(count: number, spacingMs: number, bytes = 4_000): Promise<void> {
     for (let i = 0; i < count; i++) {
       this.send(new Uint8Array(bytes))
-      await this.time.pass(spacingMs)
+      await this.time.advance(spacingMs)
     }
   }
 
@@ -61,7 +61,7 @@ for (const { what, spacingMs = 6, bytes, isKeyed = true, holdMsMax, together } o
     client.isKeyed = isKeyed
     await client.stream(62, spacingMs, bytes)
     assert.deepEqual(new Set(client.groups.slice(-10)), new Set([together]))
-    assert.deepEqual([client.queued.length, client.time.size], [0, 0])
+    assert.deepEqual([client.queued.length, client.time.timerCount], [0, 0])
   })
 }
 
@@ -74,7 +74,7 @@ for (const inFlight of [1, 2]) {
       client.send()
       if (client.queued.length < inFlight) continue
       held.push(i)
-      await client.time.pass(15)
+      await client.time.advance(15)
       assert.equal(client.queued.length, 0)
     }
     assert.ok(held.length <= 35 && held.at(-1)! - held.at(-2)! > 4_000, held.join())
@@ -96,7 +96,7 @@ test('another kind of request, or a large one, ends the wait', async () => {
     const client = new Client()
     await client.stream(33, 6)
     client.send(frame)
-    assert.deepEqual([client.groups.at(-1), client.time.size], [2, 0])
+    assert.deepEqual([client.groups.at(-1), client.time.timerCount], [2, 0])
   }
 })
 

@@ -2,14 +2,14 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestClock } from '../../partition/testing/fixture.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { type FetchConsumer, FetchScope, RESELECT_MS } from './fetch-scope.ts'
 
 const CONSUMER = { principal: ANONYMOUS, clientHost: 'h', listener: 'l', rack: '', readCommitted: false }
 
 test('reads made for another principal, host, listener, rack or isolation level are void', () => {
-  const clock = new TestClock()
+  const clock = new FakeClock()
   const changes: Partial<FetchConsumer>[] = [
     { principal: { type: 'User', name: 'alice' } },
     { clientHost: 'other' },
@@ -27,9 +27,9 @@ test('reads made for another principal, host, listener, rack or isolation level 
 
 test('only reads for a consumer with a rack expire', () => {
   for (const rack of ['', 'east']) {
-    const [scope, clock] = [new FetchScope(), new TestClock()]
+    const [scope, clock] = [new FetchScope(), new FakeClock()]
     const isVoidAfter = (ms: number): boolean => {
-      clock.ms += ms
+      clock.stall(ms)
       return scope.update({ ...CONSUMER, rack }, 0, clock)
     }
     assert.deepEqual([0, RESELECT_MS - 1, 1, 1].map(isVoidAfter), [false, false, rack !== '', false])

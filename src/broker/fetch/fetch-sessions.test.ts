@@ -2,17 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { type FetchContext, FetchSessions } from './fetch-sessions.ts'
 
 type Request = RequestOf<typeof fetch>
 
 function sessionsWith(slotsMax: number, partitionsMax = 100) {
-  const time = new VirtualTime(0)
+  const time = new FakeClock({ monotonicMs: 0 })
   const { clock, timers } = time
   let next = 0
   const random = { float: () => 0, below: () => next++, bytes: () => new Uint8Array() }

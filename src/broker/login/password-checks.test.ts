@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { credentialOf, saltPassword } from '../../security/sasl/scram-credential.ts'
 import { PasswordChecks } from './password-checks.ts'
 
@@ -16,16 +17,8 @@ function userWith(password: string) {
 }
 
 test('all who wait with the password that was right get in with the first; those who are too many come again', async () => {
-  /** Ends the pause after a check. */
-  let goOn = (): void => assert.fail('nothing was checked')
   const { clock, random } = nodeEnv()
-  const timers = {
-    soon: () => assert.fail('not used'),
-    after: (_delayMs: number, callback: () => void) => {
-      goOn = callback
-      return { cancel: () => undefined }
-    },
-  }
+  const timers = new FakeClock()
   const known = { users: new Map([['alice', userWith('a')]]), decoySeed: undefined }
   const checks = new PasswordChecks({ clock, random, timers }, () => known)
   assert.equal(await checks.check({ user: 'nobody', password: 'a' }, 'here'), 'wrong')
@@ -40,29 +33,22 @@ test('all who wait with the password that was right get in with the first; those
   for (let i = 0; i < 6; i++) ask('b')
   await turn()
   assert.deepEqual(verdicts, { unchecked: 5 })
-  goOn()
+  timers.fireNext()
   await turn()
   assert.deepEqual(verdicts, { unchecked: 5, right: 999 })
-  goOn()
+  timers.fireNext()
   await turn()
   assert.deepEqual(verdicts, { unchecked: 5, right: 999, wrong: 1 })
 })
 
 test('whoever tries many passwords keeps no other client waiting, and locks none out', async () => {
-  const pauses: (() => void)[] = []
   const { clock, random } = nodeEnv()
-  const timers = {
-    soon: () => assert.fail('not used'),
-    after: (_delayMs: number, callback: () => void) => {
-      pauses.push(callback)
-      return { cancel: () => undefined }
-    },
-  }
+  const timers = new FakeClock()
   const known = { users: new Map([['alice', userWith('a')]]), decoySeed: undefined }
   const checks = new PasswordChecks({ clock, random, timers }, () => known)
   for (let i = 0; i < 1_100; i++) void checks.check({ user: 'alice', password: `${i}` }, 'there')
   const verdict = checks.check({ user: 'alice', password: 'a' }, 'here')
   // One of the others has its turn before.
-  for (let i = 0; i < 2; i++) pauses.shift()?.()
+  for (let i = 0; i < 2; i++) timers.fireNext()
   assert.equal(typeof (await verdict), 'object')
 })

@@ -4,17 +4,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import type { ClientQuotaImage } from '../../controller/metadata/metadata-image.ts'
-import { silent } from '../../controller/testing/controller-double.ts'
-import type { LogFields } from '../../env/env.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { type QuotaEntity, quotaEntityKey } from '../../security/client-quota.ts'
 import { ClientQuotas } from './client-quotas.ts'
 import { ThrottleCounts } from './throttle-counts.ts'
 
-function quotasWith(time: VirtualTime) {
-  const lines: (LogFields | undefined)[] = []
-  const log = { ...silent, info: (_: string, fields?: LogFields) => void lines.push(fields) }
+function quotasWith(time: FakeClock) {
+  const log = new FakeLogger('info')
   const clientQuotas = new Map<string, ClientQuotaImage>()
   const quotas = new ClientQuotas({
     clock: time.clock,
@@ -27,7 +25,7 @@ function quotasWith(time: VirtualTime) {
     clientQuotas.set(quotaEntityKey(entity), { entity, values: new Map(Object.entries(values)) })
     quotas.changed()
   }
-  return { quotas, set, lines }
+  return { quotas, set, lines: log.lines }
 }
 
 /** Returns how long its client has to wait after it. */
@@ -38,7 +36,7 @@ const produced = (
 ): number | undefined => connection.charge(clientId, bytes)?.settle({ hasResponse: true })
 
 test('connections share a quota, also after what is known of others was forgotten', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const { quotas, set, lines } = quotasWith(time)
   const [one, two] = [quotas.of(ANONYMOUS), quotas.of(ANONYMOUS)]
   assert.equal(produced(one, 'app', 1e9), undefined)
@@ -56,14 +54,17 @@ test('connections share a quota, also after what is known of others was forgotte
   assert.equal(produced(one, 'app', 100), 143_000)
   // Many must wait, and one of them is named.
   const about = { user: undefined, clientId: 'app', ip: undefined, waitMs: 1000 }
-  assert.deepEqual(lines, [{ quota: 'producer_byte_rate', ...about }])
+  assert.deepEqual(
+    lines.map(({ fields }) => fields),
+    [{ quota: 'producer_byte_rate', ...about }],
+  )
   await time.advance(300_000)
   assert.equal(quotas.size, 0)
   assert.equal(time.timerCount, 0)
 })
 
 test('clients can have any number of names', () => {
-  const { quotas, set } = quotasWith(new VirtualTime())
+  const { quotas, set } = quotasWith(new FakeClock())
   set({ 'client-id': null }, { producer_byte_rate: 1 })
   const connection = quotas.of(ANONYMOUS)
   for (let i = 0; i < 100_100; i++) produced(connection, `client ${i}`, 100)
@@ -72,18 +73,17 @@ test('clients can have any number of names', () => {
 })
 
 test('the time of a request is what the event loop spends on it', () => {
-  let nowMs = 0
-  const time = new VirtualTime()
-  const { quotas, set } = quotasWith({ ...time, clock: { ...time.clock, monotonicMs: () => nowMs } } as VirtualTime)
+  const time = new FakeClock()
+  const { quotas, set } = quotasWith(time)
   set({ user: null }, { request_percentage: 10 })
   const connection = quotas.of(ANONYMOUS)
   const spend = (busyMs: number, waitingMs: number): number => {
     const charge = connection.charge('app', 0)!
-    nowMs += busyMs / 2
+    time.stall(busyMs / 2)
     charge.pause()
-    nowMs += waitingMs
+    time.stall(waitingMs)
     charge.resume()
-    nowMs += busyMs / 2
+    time.stall(busyMs / 2)
     return charge.settle({ hasResponse: true })
   }
   // Ten seconds' worth of a tenth is one second.

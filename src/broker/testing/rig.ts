@@ -2,7 +2,6 @@
 
 import { asNodeId } from '../../base/brand.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { LogFields, Logger } from '../../env/env.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import type { ListenTls } from '../../env/tls.ts'
 import { Controller } from '../../controller/controller.ts'
@@ -14,22 +13,8 @@ import { APIS } from '../../protocol/apis.ts'
 import { LogHostDouble, ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { ALLOWS_ALL, type Authorizer } from '../../security/authorizer.ts'
 import { Broker } from '../broker.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { RawClient } from './raw-client.ts'
-
-export class LinesLog implements Logger {
-  readonly lines: { readonly level: string; readonly message: string; readonly fields: LogFields }[] = []
-  debug(): void {}
-  info(): void {}
-  warn(message: string, fields: LogFields = {}): void {
-    this.lines.push({ level: 'warn', message, fields })
-  }
-  error(message: string, fields: LogFields = {}): void {
-    this.lines.push({ level: 'error', message, fields })
-  }
-  child(): Logger {
-    return this
-  }
-}
 
 const ASSIGNED = { topicPartitions: [{ topicId: ZERO_UUID, topicName: 'there', partitions: [0] }] }
 const CONSUMER_GROUP = {
@@ -98,7 +83,7 @@ export interface RigOptions {
 }
 
 export async function openRig(options: RigOptions = {}) {
-  const log = new LinesLog()
+  const log = new FakeLogger('warn')
   const env = { ...nodeEnv(), log }
   const staticConfigs = new Map(Object.entries(options.configs ?? {}))
   const nodeId = asNodeId(1)

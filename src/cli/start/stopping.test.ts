@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { runUntilStopped, STOP_MS_MAX } from './stopping.ts'
 
 /** A node that may go when the test says so, and is told to stop once it has started. */
 class Told {
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   readonly said: string[] = []
   readonly left = Promise.withResolvers<void>()
   readonly failed = Promise.withResolvers<Error>()
@@ -45,9 +45,9 @@ class Told {
 
   static async now(): Promise<Told> {
     const told = new Told()
-    await told.time.pass(0)
+    await told.time.advance(0)
     told.signal('SIGTERM')
-    await told.time.pass(10 * STOP_MS_MAX)
+    await told.time.advance(10 * STOP_MS_MAX)
     assert.deepEqual([told.stops, told.exitCode, told.end], [0, undefined, undefined])
     return told
   }
@@ -56,9 +56,9 @@ class Told {
 test('a node that may wait is not cut short while it does, and stops when it may go', async () => {
   const told = await Told.now()
   told.left.resolve()
-  await told.time.pass(0)
+  await told.time.advance(0)
   assert.deepEqual([told.stops, told.exitCode, told.end], [1, undefined, 'stopped'])
-  assert.equal(told.time.size, 0)
+  assert.equal(told.time.timerCount, 0)
 })
 
 test('a second signal ends it while it waits', async () => {
@@ -72,7 +72,7 @@ test('what fails while it waits ends the wait, and is told', async () => {
     const told = await Told.now()
     if (fail === 'failed') told.failed.resolve(new Error('no use'))
     else told.left.reject(new Error('no use'))
-    await told.time.pass(0)
+    await told.time.advance(0)
     assert.deepEqual([told.stops, told.end], [1, 'Error: no use'])
   }
 })

@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Readiness } from '../../admin/cluster-admin.ts'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 import type { Env } from '../../env/env.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { LifeSigns } from './supervisor-notifications.ts'
 
 const MORE_TIME = 'EXTEND_TIMEOUT_USEC=60000000'
 
 function rig(silenceMsMax?: number) {
-  const timers = new ManualTimers()
+  const timers = new FakeClock()
   const told: string[] = []
   const supervisor = { silenceMsMax, tell: (...news: string[]) => void told.push(news.join()) }
   const signs = new LifeSigns({ clock: timers, timers }, supervisor)
@@ -21,7 +21,7 @@ function rig(silenceMsMax?: number) {
   /** What it tells within that time, in that state. */
   const within = async (ms: number, state: Readiness = readiness): Promise<string[]> => {
     readiness = state
-    await timers.pass(ms)
+    await timers.advance(ms)
     return told.splice(0)
   }
   return { timers, signs, within }
@@ -53,10 +53,10 @@ test('a node that is watched gives a sign at half of the time; one that stands s
   const { timers, signs, within } = rig(30_000)
   await within(100, { ready: true })
   assert.deepEqual(await within(60_000), Array(4).fill('WATCHDOG=1'))
-  timers.stand(100_000)
+  timers.stall(100_000)
   assert.deepEqual(await within(0), ['WATCHDOG=1'])
   signs.close()
-  assert.equal(timers.size, 0)
+  assert.equal(timers.timerCount, 0)
 })
 
 test('a stop is told at once, and given time', async () => {

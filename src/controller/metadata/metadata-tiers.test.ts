@@ -4,11 +4,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import type { TierChange } from '../../base/tier-state.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { type CommandResult, DONE, failed, type SeenTierChange } from '../commands.ts'
 import { MetadataTiers } from './metadata-tiers.ts'
 import { EMPTY_METADATA } from './metadata-state.ts'
 import { openController } from '../testing/controller-double.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 
 const change = (partition: number, before: string | null, to: string): TierChange => ({
   log: asLogId(`t-${partition}`),
@@ -25,7 +25,7 @@ const change = (partition: number, before: string | null, to: string): TierChang
 
 /** Answers each command with the next of `results`, the last one for ever. */
 function rig(...results: readonly CommandResult[]) {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const asked: (readonly SeenTierChange[])[] = []
   const changeTiers = (changes: readonly SeenTierChange[]): Promise<CommandResult[]> => {
     const result = results[Math.min(asked.length, results.length - 1)]!

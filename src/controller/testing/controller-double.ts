@@ -2,32 +2,32 @@
 
 import { asNodeId } from '../../base/brand.ts'
 import { KNOWN_LEVELS, type LevelRange } from '../../base/format-level.ts'
-import type { Logger } from '../../env/env.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { Controller } from '../controller.ts'
 import { METADATA_LOG_ID } from '../metadata/metadata-image.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 
 export interface ControllerRig {
   readonly controller: Controller
   readonly log: ReplicatedLogDouble
-  readonly time: VirtualTime
+  readonly time: FakeClock
 }
 
 export async function openController(
   options: {
     readonly log?: ReplicatedLogDouble
-    readonly time?: VirtualTime
+    readonly time?: FakeClock
     readonly staticConfigs?: Readonly<Record<string, string>>
     readonly levels?: LevelRange
   } = {},
 ): Promise<ControllerRig> {
-  const time = options.time ?? new VirtualTime()
+  const time = options.time ?? new FakeClock()
   const log = options.log ?? new ReplicatedLogDouble({ id: METADATA_LOG_ID })
   const opening = Controller.open({
     log,
     nodeId: asNodeId(1),
-    env: { ...portsOf(time), log: silent },
+    env: { ...portsOf(time), log: new FakeLogger() },
     staticConfigs: new Map(Object.entries(options.staticConfigs ?? {})),
     levels: options.levels ?? KNOWN_LEVELS,
   })
@@ -49,7 +49,7 @@ export async function openController(
 }
 
 /** The clock, timers and host of the virtual time, with random numbers that differ but repeat in every run. */
-export function portsOf(time: VirtualTime) {
+export function portsOf(time: FakeClock) {
   let state = 1
   const next = (): number => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
@@ -66,6 +66,3 @@ export function portsOf(time: VirtualTime) {
     },
   }
 }
-
-const nothing = (): void => {}
-export const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing, child: () => silent }

@@ -4,7 +4,8 @@
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import { resolveBrokerConfigs, resolveGroupConfigs } from '../../base/config/resolve.ts'
 import { asLogId } from '../../base/brand.ts'
-import type { Logger } from '../../env/env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { join, type MessageFormat, type RequestInputOf } from '../../protocol/message.ts'
 import { deleteGroups } from '../../protocol/messages/delete-groups.ts'
@@ -20,12 +21,8 @@ import { syncGroup } from '../../protocol/messages/sync-group.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { ShareStatePort } from '../../protocol/share-state-port.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import type { GroupMetadataPort, GroupRequestContext } from '../group-api.ts'
 import { GroupCoordinator } from '../group-coordinator.ts'
-
-const nothing = (): void => {}
-const silent: Logger = { debug: nothing, info: nothing, warn: nothing, error: nothing, child: () => silent }
 
 interface Pair<Request, RequestInput, Response, ResponseInput> {
   readonly request: MessageFormat<Request, RequestInput>
@@ -33,7 +30,7 @@ interface Pair<Request, RequestInput, Response, ResponseInput> {
 }
 
 export interface GroupRigOptions {
-  readonly time?: VirtualTime
+  readonly time?: FakeClock
   /** Logs by partition; their number is that of `__consumer_offsets`. */
   readonly logs?: readonly ReplicatedLogDouble[]
   readonly configs?: Readonly<Record<string, string>>
@@ -50,7 +47,7 @@ export class GroupRig {
   topicsVersion = 0
   /** Of every group. */
   readonly groupConfigs = new Map<string, string>()
-  readonly time: VirtualTime
+  readonly time: FakeClock
   readonly logs: readonly ReplicatedLogDouble[]
   readonly coordinator: GroupCoordinator
   /** Partitions by topic. */
@@ -61,7 +58,7 @@ export class GroupRig {
   #random = 1
 
   constructor(options: GroupRigOptions = {}) {
-    this.time = options.time ?? new VirtualTime()
+    this.time = options.time ?? new FakeClock()
     this.logs = options.logs ?? [new ReplicatedLogDouble({ id: asLogId('offsets-0') })]
     this.topics = new Map(
       options.topics ?? [
@@ -76,7 +73,7 @@ export class GroupRig {
         clock: this.time.clock,
         timers: this.time.timers,
         host: this.time.host,
-        log: silent,
+        log: new FakeLogger(),
         random: {
           float: () => 0,
           below: () => 0,

@@ -4,6 +4,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLocalStart, asOffset, type Offset } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { dataRecordsIn } from '../../records/read.ts'
 import type { StoredLog } from '../../storage/store.ts'
 import type { CompactionResult } from './compaction.ts'
@@ -23,7 +25,7 @@ interface Rig {
   readonly log: StoredLog
   readonly replica: { highWatermark: Offset; released: Offset; tombstonesKeptFrom: Offset }
   readonly compactor: Compactor
-  readonly clock: { ms: number }
+  readonly clock: FakeClock
   /** Of formats. */
   readonly level: { inForce: number }
   run(changed?: Partial<typeof CONFIG>): Promise<CompactionResult | undefined>
@@ -46,18 +48,16 @@ async function rig(): Promise<Rig> {
     read: log.read.bind(log),
     rewriteSegments: log.rewriteSegments.bind(log),
   }
-  const nothing = (): void => {}
-  const logger = { debug: nothing, info: nothing, warn: nothing, error: nothing }
-  const clock = { ms: COMPACTION_NOW, nowMs: () => clock.ms, monotonicMs: () => 0 }
+  const clock = new FakeClock({ nowMs: COMPACTION_NOW })
   const level = { inForce: 1 }
-  const env = { clock, log: { ...logger, child: () => ({ ...logger, child: () => assert.fail() }) } }
+  const env = { clock, log: new FakeLogger() }
   const compactor = new Compactor(replica, env, () => level.inForce, {
     get cleanableEnd() {
       return replica.highWatermark
     },
     abortedIn: () => [],
     isRemembered: () => false,
-    onCompacted: nothing,
+    onCompacted: () => {},
   })
   const run = (changed: Partial<typeof CONFIG> = {}) =>
     machine.do(compactor.run({ ...CONFIG, ...changed }, () => Promise.resolve()))
@@ -193,11 +193,11 @@ test('a tombstone goes delete.retention.ms after the compaction that first met i
   assert.equal((await world.run())?.kind, 'compacted')
   assert.deepEqual(await left(), both)
   // Nothing else is new.
-  clock.ms += CONFIG['delete.retention.ms']
+  clock.stall(CONFIG['delete.retention.ms'])
   assert.equal(await world.run(), undefined)
-  clock.ms += 1
+  clock.stall(1)
   assert.equal((await world.run())?.kind, 'compacted')
   assert.deepEqual(await left(), [['kept', 70_000]])
-  clock.ms += 100 * 60_000
+  clock.stall(100 * 60_000)
   assert.equal(await world.run(), undefined)
 })

@@ -15,7 +15,7 @@ test('a producer without state goes on anywhere, but not past a batch of its own
   assert.equal(refusal(partition, batchOf(['a'], producer(7)), tooFew), ErrorCode.NOT_ENOUGH_REPLICAS)
   // Sent before the answer came: taken now, it would be before the other for ever.
   assert.equal(early(8), ErrorCode.NOT_ENOUGH_REPLICAS)
-  clock.ms += 31_000
+  clock.stall(31_000)
   assert.equal(early(8), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   log.autoCommit = false
   assert.equal(produced(partition, batchOf(['a'], producer(7))).baseOffset, 0)
@@ -24,7 +24,7 @@ test('a producer without state goes on anywhere, but not past a batch of its own
   log.lead()
   await partition.producers.settled()
   assert.equal(early(8), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  clock.ms += 31_000
+  clock.stall(31_000)
   assert.equal(produced(partition, batchOf(['a'], producer(7))).baseOffset, 0)
   assert.equal(produced(partition, batchOf(['b'], producer(8))).baseOffset, 1)
   // A new epoch has nothing to wait for.
@@ -53,9 +53,9 @@ test('what follows a refused batch is refused alike, until that is in the log, i
   log.refuseWith = 'not-leader'
   assert.equal(send(5), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   log.refuseWith = undefined
-  clock.ms += 30_000
+  clock.stall(30_000)
   assert.equal(send(6), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  clock.ms += 1
+  clock.stall(1)
   assert.equal(send(6), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
   assert.equal(send(0, 1), undefined)
 })
@@ -97,12 +97,12 @@ test('what a former leader refused is waited for, though what follows comes firs
   )
   assert.equal(send(1, 8), undefined)
   // However late that is, and after whatever was refused long ago.
-  clock.ms += 3_600_000
+  clock.stall(3_600_000)
   assert.equal(send(7), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  clock.ms += 3_000
+  clock.stall(3_000)
   assert.equal(send(7), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   // It never came: its producer has to begin anew.
-  clock.ms += 1
+  clock.stall(1)
   assert.equal(send(7), ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
 })
 
@@ -111,7 +111,7 @@ test('a producer that rested until it was forgotten goes on at once, another wit
   produced(partition, batchOf(['a'], producer(0)))
   log.loseLeadership()
   log.lead()
-  clock.ms += 90_000_000
+  clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // Though not past what another node has just refused.
   assert.equal(refusal(partition, batchOf(['c'], producer(2))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
@@ -119,14 +119,14 @@ test('a producer that rested until it was forgotten goes on at once, another wit
   const stamp = { producerId: 6, producerEpoch: 0, baseSequence: 3 }
   const other = () => batchOf(['c'], { producer: stamp })
   assert.equal(refusal(partition, other()), ErrorCode.NOT_LEADER_OR_FOLLOWER)
-  clock.ms += 30_001
+  clock.stall(30_001)
   assert.equal(produced(partition, other()).baseOffset, 2)
 })
 
 test('a producer that rested until it was forgotten goes on at once after a restart, too', async () => {
   const { log, clock, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
-  clock.ms += 90_000_000
+  clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // From now on a snapshot is all that tells of it.
   assert.equal((await partition.deleteRecords(-1)).error, ErrorCode.NONE)
@@ -151,7 +151,7 @@ test('however many producers without state come at once, each is taken in the en
     for (const batch of waiting) {
       if (partition.produce(request(batch)).kind === 'refused') batches.push(batch)
     }
-    clock.ms += 15_001
+    clock.stall(15_001)
     return waiting.length - batches.length
   })
   assert.deepEqual(takenPerRound, [0, 0, 10_000, 0, 10, 0])
@@ -164,7 +164,7 @@ test('a new epoch of a producer that was forgotten begins at 0, wherever the one
   }
   log.loseLeadership()
   log.lead()
-  clock.ms += 90_000_000
+  clock.stall(90_000_000)
   partition.producers.expire(86_400_000)
   // Another node refused 0 to 2.
   const third = () => batchOf(['b'], producer(3, 1))

@@ -86,7 +86,7 @@ test('the retry of a batch from before a snapshot answers when that was appended
   assert.equal(original.logAppendTimeMs, NOW_MS)
   await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
   const { partition: restarted, clock } = fixture({ log, config })
-  clock.ms += 1000
+  clock.stall(1000)
   await restarted.producers.settled()
   const retry = produced(restarted, batchOf(['a'], producer(0)))
   assert.deepEqual([retry.baseOffset, retry.logAppendTimeMs], [0, NOW_MS])
@@ -98,7 +98,7 @@ test('without a usable snapshot the whole log is replayed', async () => {
   await log.snapshots.save(log.logEnd, Uint8Array.of(9, 9, 9))
   const { partition: restarted, logger } = fixture({ log })
   await restarted.producers.settled()
-  assert.deepEqual(logger.lines, ['a corrupt producer snapshot was skipped'])
+  assert.deepEqual(logger.messages, ['a corrupt producer snapshot was skipped'])
   assert.equal(produced(restarted, batchOf(['a'], producer(6))).baseOffset, 6)
   assert.equal(produced(restarted, batchOf(['b'], producer(7))).baseOffset, 7)
 })
@@ -113,11 +113,11 @@ test('producer state is rebuilt once what was damaged can be read again', async 
     throw new StoreError('corrupt', 'a flipped bit')
   }
   await again.producers.settled()
-  clock.ms += 2_000
+  clock.stall(2_000)
   await again.producers.settled()
   assert.equal(refusal(again, batchOf(['a'], producer(0))), ErrorCode.NOT_LEADER_OR_FOLLOWER)
   log.read = read
-  clock.ms += 2_000
+  clock.stall(2_000)
   await again.producers.settled()
   assert.equal(produced(again, batchOf(['a'], producer(0))).baseOffset, 0)
 })
@@ -154,7 +154,7 @@ test('the log start can move past damage once a committed snapshot from there on
   // The rest is still damaged, and until it is healed nobody with an id can write.
   assert.ok(!again.producers.isLoaded)
   log.read = read
-  clock.ms += 2_000
+  clock.stall(2_000)
   await again.producers.settled()
   assert.ok(again.producers.isLoaded)
 })
@@ -188,10 +188,10 @@ test('the log start waits once nobody can keep what is known of producers', asyn
 test('producers are not forgotten because the clock was put forward', async () => {
   const { log, clock, partition } = fixture()
   await produced(partition, batchOf(['a'], producer(0))).completed
-  clock.jumpedMs = 10_000
+  clock.jump(10_000)
   partition.producers.expire(5_000)
   assert.equal(produced(partition, batchOf(['a'], producer(0))).baseOffset, 0)
-  clock.ms += 10_000
+  clock.stall(10_000)
   partition.producers.expire(5_000)
   assert.equal(produced(partition, batchOf(['a'], producer(0))).baseOffset, log.highWatermark)
 })
@@ -205,10 +205,10 @@ for (const lastSeenMs of [0, 2 * Date.UTC(2030, 0)]) {
     await log.snapshots.save(log.logEnd, encodeProducerSnapshot(partition.producers.state, KNOWN_LEVELS.max))
     const { partition: restarted, clock } = fixture({ log })
     await restarted.producers.settled()
-    clock.ms += 60_000
+    clock.stall(60_000)
     restarted.producers.expire(86_400_000)
     assert.equal(produced(restarted, batchOf(['a'], producer(0))).baseOffset, 0)
-    clock.ms += 86_400_000
+    clock.stall(86_400_000)
     restarted.producers.expire(86_400_000)
     assert.equal(restarted.producers.state.size, 0)
   })

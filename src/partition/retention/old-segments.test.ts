@@ -71,10 +71,10 @@ async function tiered(copied: number, config: Partial<TopicConfigs>) {
 
 test('a disk lets go of what the bucket has, once it is past local.retention.ms', async () => {
   const { clock, partition, starts } = await tiered(3, { 'local.retention.ms': 2 * SECOND })
-  clock.ms += 3 * SECOND
+  clock.stall(3 * SECOND)
   assert.equal(await partition.applyRetention(), true)
   assert.deepEqual(starts(), [0, 1])
-  clock.ms += 1000 * SECOND
+  clock.stall(1000 * SECOND)
   assert.equal(await partition.applyRetention(), true)
   assert.deepEqual(starts(), [0, 3])
   assert.equal(await partition.applyRetention(), false)
@@ -89,7 +89,7 @@ test('a disk lets go by local.retention.bytes, or by what holds for the whole lo
 
   const { log, clock, partition, starts } = await tiered(4, { 'retention.ms': 3 * SECOND })
   log.loseLeadership()
-  clock.ms += 5 * SECOND
+  clock.stall(5 * SECOND)
   assert.equal(await partition.applyRetention(), true)
   assert.deepEqual(starts(), [0, 2])
 })
@@ -100,7 +100,7 @@ test('nothing goes from a disk that the bucket may not have', async () => {
     assert.equal(await partition.applyRetention(), false, why)
     assert.deepEqual(starts(), [0, 0], why)
   }
-  clock.ms += 1000 * SECOND
+  clock.stall(1000 * SECOND)
   const { config } = partition
   partition.config = { ...config, 'remote.log.copy.disable': true }
   await keep('copying is disabled')
@@ -179,17 +179,17 @@ test('a segment that is in the bucket in part counts there alone', async () => {
 
 test('by time, what is in the bucket goes first, and asks the bucket only when it may be due', async () => {
   const { clock, partition, bucket, starts } = await tiered(3, { 'local.retention.ms': 0 })
-  clock.ms += 5 * SECOND
+  clock.stall(5 * SECOND)
   partition.config = { ...partition.config, 'retention.ms': 6 * SECOND }
   await partition.applyRetention()
   assert.deepEqual([starts(), bucket.asked], [[0, 3], 1])
-  clock.ms += SECOND
+  clock.stall(SECOND)
   await partition.applyRetention()
   assert.deepEqual([starts(), bucket.asked], [[0, 3], 1])
-  clock.ms += SECOND
+  clock.stall(SECOND)
   await partition.applyRetention()
   assert.deepEqual([starts(), bucket.asked], [[1, 3], 2])
-  clock.ms += 1000 * SECOND
+  clock.stall(1000 * SECOND)
   await partition.applyRetention()
   assert.deepEqual(starts(), [5, 5])
 })
@@ -202,10 +202,10 @@ test('while nothing can be copied, what retention still wants stays on the disk,
   })
   bucket.state = undefined
   bucket.isDown = true
-  clock.ms += 10 * SECOND
+  clock.stall(10 * SECOND)
   assert.equal(await partition.applyRetention(), false)
   assert.deepEqual(starts(), [0, 0])
-  clock.ms += 2 * SECOND
+  clock.stall(2 * SECOND)
   assert.equal(await partition.applyRetention(), true)
   assert.deepEqual(starts(), [2, 2])
 })
@@ -253,7 +253,7 @@ test('DeleteRecords reaches below what is on the disk, and above', async () => {
 test('during a restore, uploaded segments leave the disk and nothing expires', async () => {
   const { clock, partition, starts } = await tiered(3, { 'retention.ms': SECOND })
   partition.config = { ...partition.config, 'chronik.restoring': true }
-  clock.ms += 1000 * SECOND
+  clock.stall(1000 * SECOND)
   assert.equal(await partition.applyRetention(), true)
   assert.deepEqual(starts(), [0, 3])
 })

@@ -3,9 +3,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asOffset } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 import { retainedFrom } from './retention.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { UntimedSegments } from './untimed-segments.ts'
 
 const segment = (base: number, end: number, maxTimestampMs: number, bytes = 100) => ({
@@ -71,7 +71,7 @@ test('new records without a time do not go with a backfill that follows them', (
 })
 
 test('records without a time go once their segment has been seen for longer than retention.ms', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const seen = new UntimedSegments(time.clock)
   const ended = segment(0, 10, -1)
   const beganMs = time.clock.nowMs()
@@ -90,7 +90,7 @@ test('records without a time go once their segment has been seen for longer than
 })
 
 test('records without a time that were there before the start are as old as their file', () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const seen = new UntimedSegments(time.clock)
   const nowMs = time.clock.nowMs()
   const old = { ...segment(0, 10, -1), writtenMs: nowMs - 1001 }

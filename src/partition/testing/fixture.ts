@@ -3,8 +3,9 @@
 import { resolveTopicConfigs } from '../../base/config/resolve.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { KNOWN_LEVELS } from '../../base/format-level.ts'
-import type { Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { buildBatch, type BatchOptions } from '../../records/build.ts'
 import type { RemoteLog } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
@@ -12,34 +13,6 @@ import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
 import { Partition } from '../partition.ts'
 
 export const NOW_MS = 1_700_000_000_000
-
-export class TestClock {
-  ms = NOW_MS
-  /** How far the time of day was put forward. */
-  jumpedMs = 0
-  nowMs(): number {
-    return this.ms + this.jumpedMs
-  }
-  monotonicMs(): number {
-    return this.ms
-  }
-}
-
-/** Collects warnings and errors. */
-export class TestLog implements Logger {
-  readonly lines: string[] = []
-  debug(): void {}
-  info(): void {}
-  warn(message: string): void {
-    this.lines.push(message)
-  }
-  error(message: string): void {
-    this.lines.push(message)
-  }
-  child(): Logger {
-    return this
-  }
-}
 
 export function configWith(changes: Partial<TopicConfigs> = {}): TopicConfigs {
   return { ...resolveTopicConfigs({ staticBroker: new Map() }), ...changes }
@@ -54,8 +27,8 @@ export function fixture<Log extends ReplicatedLog = ReplicatedLogDouble>(
   } = {},
 ) {
   const log = options.log ?? (new ReplicatedLogDouble() as ReplicatedLog as Log)
-  const clock = new TestClock()
-  const logger = new TestLog()
+  const clock = new FakeClock({ nowMs: NOW_MS })
+  const logger = new FakeLogger('warn')
   const partition = new Partition({
     topic: 'topic',
     topicId: 'AAAAAAAAAAAAAAAAAAAAAQ',

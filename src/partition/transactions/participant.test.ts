@@ -105,7 +105,7 @@ test('an orphan is aborted only as it was listed, and a later epoch never adopts
   const { clock, partition } = fixture()
   const { transactions, producers } = partition
   sendBatch(partition, dataBatch(1, 'a'), joinAt(partition, 10))
-  clock.ms += 7_200_000
+  clock.stall(7_200_000)
   producers.expire(1000)
   assert.equal(producers.oldestTransactionAgeMs, 7_200_000)
   const [listed] = transactions.unendedTransactions()

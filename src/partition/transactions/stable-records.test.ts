@@ -198,7 +198,7 @@ test('damage of the only replica leaves plain records readable, and no transacti
   assert.equal((await partition.listOffset(latest)).offset, 4)
   assert.equal(partition.lastStableOffset, undefined, 'uploads and compaction wait')
   repair()
-  clock.ms += 2_000
+  clock.stall(2_000)
   assert.equal(await fetched(3), failure)
   await turn()
   assert.deepEqual([await fetched(3), partition.lastStableOffset], ['waits', 3])

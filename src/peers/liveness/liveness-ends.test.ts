@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId } from '../../base/brand.ts'
-import { settled } from '../testing/manual-timers.ts'
+import { flushPromises } from '../../env/testing/fake-clock.ts'
 import { GROUP as group, lead, started, World } from './testing/world.ts'
 import { voterSetOf } from './testing/voters.ts'
 
@@ -78,7 +78,7 @@ test('a node that has ended says nothing, hears nothing and confirms nothing', a
   confirm()
   one!.liveness.close()
   confirm()
-  await settled()
+  await flushPromises()
   assert.deepEqual(confirmed, [false, false])
   one!.takeEvents()
   const { frames } = world.link(1, 2)

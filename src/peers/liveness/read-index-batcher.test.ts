@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, type NodeId } from '../../base/brand.ts'
-import { ManualTimers } from '../testing/manual-timers.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ReadIndexBatcher } from './read-index-batcher.ts'
 import { voterSetOf } from './testing/voters.ts'
 
@@ -13,7 +13,7 @@ const nodes = (...ids: number[]): NodeId[] => ids.map(asNodeId)
 const ALL = nodes(1, 2, 3)
 
 class Node {
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   /** `round: nodes` of what was asked. */
   readonly asked: string[] = []
   /** The last round that each node has answered. */
@@ -35,7 +35,7 @@ class Node {
   async answers(node: number, round: number): Promise<void> {
     this.answered.set(node, round)
     this.rounds.advanced(asNodeId(node))
-    await this.time.pass(0)
+    await this.time.advance(0)
   }
 }
 
@@ -44,7 +44,7 @@ test('all groups of a turn share a round; it is confirmed by a majority, this no
   const a = node.confirm()
   const b = node.confirm(B, nodes(1, 3, 4))
   assert.deepEqual(node.asked, [])
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual(node.asked, ['1: 2 3 4'])
   await node.answers(2, 1)
   assert.deepEqual([a.value, b.value], [true, undefined])
@@ -56,7 +56,7 @@ test('all groups of a turn share a round; it is confirmed by a majority, this no
 test('a joint configuration needs a majority of each set', async () => {
   const node = new Node()
   const joint = node.confirm(A, ALL, nodes(3, 4, 5))
-  await node.time.pass(0)
+  await node.time.advance(0)
   await node.answers(2, 1)
   await node.answers(4, 1)
   assert.deepEqual([node.asked, joint.value], [['1: 3 4 5 2'], undefined])
@@ -67,9 +67,9 @@ test('a joint configuration needs a majority of each set', async () => {
 test('a call that comes after its round began waits for the next one, which begins when that has ended', async () => {
   const node = new Node()
   const first = node.confirm()
-  await node.time.pass(0)
+  await node.time.advance(0)
   const second = node.confirm()
-  await node.time.pass(100)
+  await node.time.advance(100)
   assert.deepEqual([node.asked, node.rounds.round], [['1: 2 3'], 1])
   await node.answers(2, 1)
   assert.deepEqual([first.value, second.value, node.asked], [true, undefined, ['1: 2 3', '2: 2 3']])
@@ -83,7 +83,7 @@ test('calls with the same voters are one; with others the earlier one is not con
     const first = node.confirm()
     const same = node.confirm(A, nodes(1, 2, 3))
     const other = node.confirm(A, others)
-    await node.time.pass(0)
+    await node.time.advance(0)
     assert.deepEqual([first.value, same.value, other.value], [false, false, undefined])
     assert.deepEqual(node.asked, [`1: ${others.slice(1).join(' ')}`])
   }
@@ -92,39 +92,39 @@ test('calls with the same voters are one; with others the earlier one is not con
 test('what waits too long ends as not confirmed, in whichever round it is', async () => {
   const node = new Node()
   const first = node.confirm()
-  await node.time.pass(500)
+  await node.time.advance(500)
   const second = node.confirm()
   const third = node.confirm(B)
   node.rounds.expire()
-  await node.time.pass(499)
+  await node.time.advance(499)
   node.rounds.expire()
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual([first.value, second.value, third.value], [undefined, undefined, undefined])
-  await node.time.pass(1)
+  await node.time.advance(1)
   node.rounds.expire()
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual([first.value, second.value, third.value], [false, undefined, undefined])
-  await node.time.pass(500)
+  await node.time.advance(500)
   node.rounds.expire()
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual([second.value, third.value, node.rounds.waiting], [false, false, 0])
   const fourth = node.confirm()
-  await node.time.pass(0)
+  await node.time.advance(0)
   const behind = node.confirm()
-  await node.time.pass(2_000)
+  await node.time.advance(2_000)
   node.rounds.expire()
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual([fourth.value, behind.value], [false, false])
 })
 
 test('a claim that is given up fails all of its group, and no other', async () => {
   const node = new Node()
   const first = node.confirm()
-  await node.time.pass(0)
+  await node.time.advance(0)
   const behind = node.confirm()
   const other = node.confirm(B)
   node.rounds.fail(A)
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual([first.value, behind.value, other.value], [false, false, undefined])
   assert.deepEqual(node.asked, ['1: 2 3', '2: 2 3'])
 })
@@ -134,6 +134,6 @@ test('a sole voter needs nobody; who ends confirms nothing', async () => {
   const alone = node.confirm(A, nodes(1))
   const b = node.confirm(B)
   node.rounds.close()
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.deepEqual([alone.value, b.value, node.asked], [true, false, []])
 })

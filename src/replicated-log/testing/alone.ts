@@ -5,15 +5,15 @@ import type { Env, Host } from '../../env/env.ts'
 import { MultiRaft } from '../../replication/multiraft.ts'
 import { DEFAULT_TIMING } from '../../replication/options.ts'
 import type { Voter } from '../../base/voter.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { Store } from '../../storage/store.ts'
 import { RaftLogHost } from '../raft-log-host.ts'
-import { VirtualTime } from './virtual-time.ts'
 
 export function aloneOver(
   store: Store,
-  options: { readonly nodeId?: number; readonly fatal?: Host['fatal']; readonly time?: VirtualTime } = {},
+  options: { readonly nodeId?: number; readonly fatal?: Host['fatal']; readonly time?: FakeClock } = {},
 ): RaftLogHost {
-  const time = options.time ?? new VirtualTime()
+  const time = options.time ?? new FakeClock()
   const host: Host = { ...time.host, ...(options.fatal === undefined ? {} : { fatal: options.fatal }) }
   const node = MultiRaft.alone({
     env: { clock: time.clock, timers: time.timers, random: NOT_RANDOM, host },

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import type { CallHandler, Rpc } from '../../peers/rpc.ts'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
 import { CatchUps } from './catch-ups.ts'
 import { RemoteStarts } from './remote-starts.ts'
@@ -39,7 +39,7 @@ test('CATCH_UPS', async () => {
 
 test('CATCH_UP_CREDIT', async () => {
   const { calls, sent } = loopback()
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const throttle = new CatchUpThrottle({
     env: { clock: time, timers: time },
     calls,
@@ -48,14 +48,14 @@ test('CATCH_UP_CREDIT', async () => {
   })
   const acquire = () => throttle.acquire(four, { ...UNTHROTTLED, follower: true }, retry)
   const retry = (): void => {}
-  await time.pass(1_000)
+  await time.advance(1_000)
   assert.equal(acquire(), undefined)
-  await time.pass(1)
+  await time.advance(1)
   const permit = acquire()!
   permit.sent((8 << 20) + 258)
   permit.release()
   assert.equal(acquire(), undefined)
-  await time.pass(1)
+  await time.advance(1)
   throttle.close()
   assert.deepEqual(sent, [
     [21, '00000000', '00800000'],

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CatchUpThrottle, type Permit, UNTHROTTLED } from './catch-up-throttle.ts'
 import { inSyncCountOf } from '../leader/in-sync.ts'
 import { judgeGroup, type ReplicaReport } from '../loss/loss-verdicts.ts'
@@ -133,7 +133,7 @@ test('min.insync.replicas counts in each set, and a complete set satisfies any m
 })
 
 test('partitions take turns within the window, which shrinks while producers write', async () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const throttle = new CatchUpThrottle({
     env: { clock: time, timers: time },
     calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },
@@ -158,9 +158,9 @@ test('partitions take turns within the window, which shrinks while producers wri
   small()
   assert.deepEqual([throttle.sentBytes, served.splice(0).length], [1 << 20, 4])
   for (const permit of inFlight.splice(0)) permit.release()
-  await time.pass(0)
+  await time.advance(0)
   assert.deepEqual(served, ['large', 'small', 'large', 'small'])
-  await time.pass(1_000)
+  await time.advance(1_000)
   assert.equal(throttle.sentBytes, (1 << 20) + (16 << 20))
   throttle.close()
 })

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type Offset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError } from '../../peers/rpc.ts'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 import { CatchUpThrottle, type ThrottledSides, UNTHROTTLED } from '../catch-up/catch-up-throttle.ts'
 import { RateMeter } from '../catch-up/catch-ups.ts'
 import { RemoteStarts } from '../catch-up/remote-starts.ts'
@@ -120,7 +120,7 @@ test('the Raft core hears of the learners only when they change', (t) => {
 })
 
 test('an append that is smaller than its permit occupies only its own size of the window', () => {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   const throttle = new CatchUpThrottle({
     env: { clock: time, timers: time },
     calls: { handle: () => {}, call: () => assert.fail('no credit is needed') },

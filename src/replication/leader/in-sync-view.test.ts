@@ -3,20 +3,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type LogId, type NodeId } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { Reader } from '../../protocol/reader.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { FrameKind } from '../../peers/frame-kinds.ts'
 import { encodeLagging, decodeLagging } from './in-sync.ts'
 import { InSyncView } from './in-sync-view.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const ALL = [one, two, three]
 
 class View {
   readonly group: LoneGroup
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   leader: NodeId | undefined
   /** What was told to whom. */
   readonly told: string[] = []
@@ -114,17 +114,17 @@ test('what has changed is told to all others within half a second, once; a node 
   const view = leading()
   view.view.watch()
   assert.deepEqual(view.told.splice(0), ['fake: 3 to 2', 'fake: 3 to 3'])
-  await view.time.pass(5_000)
+  await view.time.advance(5_000)
   assert.deepEqual(view.told, [])
   view.view.peerUp(three)
   assert.deepEqual(view.told.splice(0), ['fake: 3 to 3'])
   view.group.ack(3)
-  await view.time.pass(499)
+  await view.time.advance(499)
   assert.deepEqual(view.told, [])
-  await view.time.pass(1)
+  await view.time.advance(1)
   assert.deepEqual(view.told.splice(0), ['nobody to 2', 'nobody to 3'])
   view.view.close()
-  assert.equal(view.time.size, 0)
+  assert.equal(view.time.timerCount, 0)
 })
 
 test('a node that was down hears at once that it lags, not after half a second', () => {

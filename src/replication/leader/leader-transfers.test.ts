@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LeaderEpoch, type NodeId } from '../../base/brand.ts'
+import { FakeClock, flushPromises } from '../../env/testing/fake-clock.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { LeaderTransfers, type TransferOutcome } from './leader-transfers.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
-import { ManualTimers, settled } from '../../peers/testing/manual-timers.ts'
 
 const [one, two, three] = [asNodeId(1), asNodeId(2), asNodeId(3)]
 const TRANSFER_MS = 1_000
@@ -20,7 +20,7 @@ interface Leader {
 
 /** Node 1. Unless told otherwise it leads its groups, with everything on 2 and 3. */
 class Node {
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   readonly groups: LoneGroup[]
   readonly unfit = new Set<number>()
   readonly asked: string[] = []
@@ -75,7 +75,7 @@ class Node {
     writer.string(this.group.group.id, false)
     writer.int32(to)
     const answer = this.handler!(three, Buffer.concat(writer.finish()))
-    return Promise.race([answer, settled().then(() => assert.fail('it waits for the transfer'))])
+    return Promise.race([answer, flushPromises().then(() => assert.fail('it waits for the transfer'))])
   }
 }
 
@@ -96,19 +96,19 @@ const timeoutsNow = (group: LoneGroup): number[] =>
 test('the target is told to campaign; it is done when it leads', async () => {
   const node = leading()
   const moving = node.transfer(two)
-  await node.time.pass(50)
+  await node.time.advance(50)
   assert.deepEqual([timeoutsNow(node.group), moving.outcome], [[2], undefined])
   node.elected(two)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.equal(moving.outcome, 'done')
-  assert.equal(node.time.size, 0)
+  assert.equal(node.time.timerCount, 0)
 })
 
 test('nobody waits for a target that has begun to stop', async () => {
   const node = leading()
   const moving = node.transfer(two)
   node.unfit.add(2)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.equal(moving.outcome, 'timed-out')
 })
 
@@ -161,7 +161,7 @@ for (const [why, happens] of Object.entries(UNFIT)) {
     const node = leading()
     happens(node)
     const moving = node.transfer(two)
-    await settled()
+    await flushPromises()
     assert.deepEqual([timeoutsNow(node.group), moving.outcome], [[], 'target-unfit'])
     assert.ok(node.group.raft.acceptsAppends)
   })
@@ -171,28 +171,28 @@ test('another is elected instead, the group is gone, the transfer is called off,
   const instead = leading()
   const other = instead.transfer(two)
   instead.elected(three)
-  await instead.time.pass(10)
+  await instead.time.advance(10)
   assert.equal(other.outcome, 'not-leader')
 
   const gone = leading()
   const shut = gone.transfer(two)
   gone.groups.pop()
-  await gone.time.pass(10)
+  await gone.time.advance(10)
   assert.equal(shut.outcome, 'not-leader')
 
   const calledOff = leading()
   const off = calledOff.transfer(two)
   calledOff.group.goesDown(2)
-  await calledOff.time.pass(10)
+  await calledOff.time.advance(10)
   assert.equal(off.outcome, 'timed-out')
 
   const silent = leading()
   const unheard = silent.transfer(two)
   silent.group.receive(two, { kind: 'higher-term', term: asLeaderEpoch(3) })
   silent.leader = { nodeId: two, epoch: asLeaderEpoch(2) }
-  await silent.time.pass(TRANSFER_MS + 90)
+  await silent.time.advance(TRANSFER_MS + 90)
   assert.equal(unheard.outcome, undefined)
-  await silent.time.pass(10)
+  await silent.time.advance(10)
   assert.equal(unheard.outcome, 'timed-out')
 })
 
@@ -201,14 +201,14 @@ test('who asks for a transfer that is under way hears of that; to another node i
   const first = node.transfer(two)
   const same = node.transfer(two)
   const other = node.transfer(three)
-  await node.time.pass(50)
+  await node.time.advance(50)
   assert.deepEqual(timeoutsNow(node.group), [2])
   node.group.goesDown(2)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.deepEqual([first.outcome, same.outcome, other.outcome], ['timed-out', 'timed-out', undefined])
   assert.deepEqual(timeoutsNow(node.group), [3])
   node.elected(three)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.equal(other.outcome, 'done')
 })
 
@@ -216,11 +216,11 @@ test('a node that ends says of what is under way that it is not known, and begin
   const node = leading()
   const moving = node.transfer(two)
   node.transfers.close()
-  await node.time.pass(5_000)
+  await node.time.advance(5_000)
   assert.equal(moving.outcome, 'timed-out')
-  assert.equal(node.time.size, 0)
+  assert.equal(node.time.timerCount, 0)
   const again = node.transfer(three)
-  await node.time.pass(0)
+  await node.time.advance(0)
   assert.equal(again.outcome, 'not-leader')
 })
 
@@ -232,17 +232,17 @@ test('a node hands over what it leads, each to the first in order that can take 
   node.unfit.add(2)
   let over = false
   void node.transfers.handOver({ withinMs: 500 }).then(() => (over = true))
-  await node.time.pass(20)
+  await node.time.advance(20)
   assert.deepEqual(timeoutsNow(a), [3])
   assert.ok(!over)
   node.elected(three)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.ok(over)
-  assert.equal(node.time.size, 0)
+  assert.equal(node.time.timerCount, 0)
 
   const allowed = new Node(b)
   void allowed.transfers.handOver({ withinMs: 500, allowed: (to) => to === 3 })
-  await allowed.time.pass(20)
+  await allowed.time.advance(20)
   assert.deepEqual(timeoutsNow(b), [3])
 })
 
@@ -250,13 +250,13 @@ test('handing over ends after its time, with nothing begun later', async () => {
   const node = leading()
   let over = false
   void node.transfers.handOver({ withinMs: 500 }).then(() => (over = true))
-  await node.time.pass(499)
+  await node.time.advance(499)
   assert.ok(!over)
-  await node.time.pass(1)
+  await node.time.advance(1)
   assert.ok(over)
   const late = leading()
   void late.transfers.handOver({ withinMs: 0 })
-  await late.time.pass(20)
+  await late.time.advance(20)
   assert.deepEqual(timeoutsNow(late.group), [])
 })
 
@@ -265,15 +265,15 @@ test('one leadership is moved away where it can go; who does not lead has none',
   node.unfit.add(2)
   node.unfit.add(3)
   node.transfers.moveAway(node.group.group)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.deepEqual(timeoutsNow(node.group), [])
   node.unfit.clear()
   node.transfers.moveAway(node.group.group)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.deepEqual(timeoutsNow(node.group), [2])
   const follower = new Node(new LoneGroup())
   follower.transfers.moveAway(follower.group.group)
-  assert.equal(follower.time.size, 0)
+  assert.equal(follower.time.timerCount, 0)
   assert.equal(
     follower.transfers.targetOf(follower.group.group, () => true),
     undefined,
@@ -291,13 +291,13 @@ test('one that took a group over is asked first again', async () => {
   const node = leading()
   const { group } = node.group
   const moving = node.transfer(two)
-  await node.time.pass(50)
+  await node.time.advance(50)
   node.elected(two)
-  await node.time.pass(10)
+  await node.time.advance(10)
   assert.equal(moving.outcome, 'done')
   node.group.established()
   node.transfers.moveAway(group)
-  await node.time.pass(50)
+  await node.time.advance(50)
   assert.deepEqual(timeoutsNow(node.group), [2])
 })
 
@@ -305,14 +305,14 @@ test('where the first that can take a group does not, the next is asked', async 
   const node = leading()
   const { group } = node.group
   node.transfers.moveAway(group)
-  await node.time.pass(2 * TRANSFER_MS)
+  await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [2])
   // Its replica may be damaged too, or lack its snapshot, which nobody here knows.
   node.transfers.moveAway(group)
-  await node.time.pass(2 * TRANSFER_MS)
+  await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [3])
   node.transfers.moveAway(group)
-  await node.time.pass(2 * TRANSFER_MS)
+  await node.time.advance(2 * TRANSFER_MS)
   assert.deepEqual(timeoutsNow(node.group), [2])
 })
 
@@ -326,7 +326,7 @@ test('a follower that came back without its log is not asked, whatever it held b
   const { term, end } = group.raft
   group.receive(2, { kind: 'mismatch', term, prev: end, ...empty })
   const moving = node.transfer(two)
-  await node.time.pass(50)
+  await node.time.advance(50)
   assert.deepEqual([timeoutsNow(group), moving.outcome], [[], 'target-unfit'])
   assert.ok(group.raft.acceptsAppends)
 })

@@ -3,16 +3,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
 import { QuorumDescriptions } from './quorum.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
-import { ManualTimers } from '../../peers/testing/manual-timers.ts'
 
 const one = asNodeId(1)
 
 class Node {
   readonly group: LoneGroup
-  readonly time = new ManualTimers()
+  readonly time = new FakeClock()
   leader: NodeId | undefined
   handler: CallHandler | undefined
   asked: string[] = []

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
-import type { Logger, Timers } from '../../env/env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { Writer } from '../../protocol/writer.ts'
 import { StoreError } from '../../storage/store.ts'
 import { CallError, type CallHandler } from '../../peers/rpc.ts'
@@ -36,24 +37,16 @@ class Ward {
   elsewhere = false
   snapshotAnswer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
   handedOver = 0
-  readonly said: string[] = []
-  readonly timers = new Set<() => void>()
+  readonly log = new FakeLogger()
+  readonly time = new FakeClock()
   readonly handlers = new Map<number, CallHandler>()
 
   constructor(group: LoneGroup) {
     this.group = group
     this.present = group
-    const timers: Timers = {
-      after: (_, callback) => {
-        this.timers.add(callback)
-        return { cancel: () => void this.timers.delete(callback) }
-      },
-      soon: () => assert.fail('nothing is soon'),
-    }
-    const say = (message: string): void => void this.said.push(message)
-    const log: Logger = { debug: say, info: say, warn: say, error: say, child: () => log }
+
     this.healing = new Healing({
-      env: { timers, log },
+      env: { timers: this.time, log: this.log },
       calls: {
         handle: (method, handler) => void this.handlers.set(method, handler),
         call: (to, method, body) => {
@@ -83,10 +76,7 @@ class Ward {
 
   /** The time to try again has come. */
   async retry(): Promise<void> {
-    for (const callback of [...this.timers]) {
-      this.timers.delete(callback)
-      callback()
-    }
+    this.time.fireNext()
     await turn()
   }
 
@@ -156,8 +146,8 @@ test('a damaged replica fetches the range from its leader, as often as it takes,
   await ward.heal()
   assert.deepEqual(ward.asked, ['2 to 4 of 2', '3 to 4 of 2'])
   assert.equal(ward.group.log.damage, undefined)
-  assert.deepEqual(ward.timers.size, 0)
-  assert.equal(ward.said.at(-1), 'a damaged replica was repaired')
+  assert.deepEqual(ward.time.timerCount, 0)
+  assert.equal(ward.log.messages.at(-1), 'a damaged replica was repaired')
   assert.ok(ward.group.takeTrace().includes('dirty'))
 })
 
@@ -215,7 +205,7 @@ for (const [what, happens] of Object.entries(FRUITLESS)) {
     await ward.heal()
     assert.deepEqual(ward.asked, ['2 to 4 of 2'])
     assert.equal(ward.group.log.damage?.from, 2)
-    assert.ok(!ward.said.includes('a damaged replica was repaired'))
+    assert.ok(!ward.log.messages.includes('a damaged replica was repaired'))
     ward.answer = () => records(2, 3)
     await ward.retry()
     assert.equal(ward.asked.length, 2)
@@ -227,7 +217,7 @@ test('nothing is repaired with an answer of nothing', async () => {
   const ward = sick()
   await ward.heal()
   assert.ok(!ward.group.trace.some((line) => line.startsWith('repair')))
-  assert.deepEqual(ward.said, ['a replica has corrupt data, which will be fetched again'])
+  assert.deepEqual(ward.log.messages, ['a replica has corrupt data, which will be fetched again'])
 })
 
 const ENDS: Readonly<Record<string, (ward: Ward) => void>> = {
@@ -248,7 +238,7 @@ for (const [what, happens] of Object.entries(ENDS)) {
     await ward.retry()
     assert.equal(ward.asked.length, 1)
     assert.equal(ward.group.log.damage?.from, 2)
-    assert.ok(!ward.said.includes('a damaged replica was repaired'))
+    assert.ok(!ward.log.messages.includes('a damaged replica was repaired'))
   })
 }
 
@@ -256,14 +246,14 @@ test('a node that ends begins no healing', async () => {
   const ward = sick()
   ward.healing.close()
   await ward.heal()
-  assert.deepEqual([ward.asked, ward.said], [[], []])
+  assert.deepEqual([ward.asked, ward.log.messages], [[], []])
 })
 
 test('a sole replica has nobody to ask', async () => {
   const ward = new Ward(new LoneGroup({ voters: 1, up: [], damage: [2, 4] }))
   await ward.heal()
-  assert.deepEqual([ward.handedOver, ward.timers.size], [0, 0])
-  assert.deepEqual(ward.said, ['the only replica of a partition has corrupt data'])
+  assert.deepEqual([ward.handedOver, ward.time.timerCount], [0, 0])
+  assert.deepEqual(ward.log.messages, ['the only replica of a partition has corrupt data'])
 })
 
 test('R10: a range that tombstones are gone from, there or here, is not patched: the log begins anew, if it can be spared', async () => {
@@ -299,14 +289,14 @@ test('a replica without its snapshot asks its leader for it, and again after a w
   const ward = new Ward(group)
   assert.ok(group.group.needSnapshot())
   await ward.heal()
-  assert.deepEqual([ward.asked, ward.timers.size], [[], 1])
+  assert.deepEqual([ward.asked, ward.time.timerCount], [[], 1])
   group.append()
   await ward.retry()
   assert.deepEqual(ward.asked, ['snapshot of 2'])
   ward.snapshotAnswer = () => Promise.reject(new CallError('gone'))
   await ward.retry()
   assert.deepEqual(ward.asked, ['snapshot of 2', 'snapshot of 2'])
-  assert.equal(ward.timers.size, 1)
+  assert.equal(ward.time.timerCount, 1)
 })
 
 test('where the leader has let go of the range, it is asked for its install, which says what to let go of', async () => {

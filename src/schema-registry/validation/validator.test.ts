@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { buildBatch } from '../../records/build.ts'
 import { frameWithSchemaId } from '../../schemas/records/framing.ts'
@@ -12,7 +13,7 @@ import { SchemaIdValidator } from './validator.ts'
 test('a batch is not refused by an answer that is older than the batch', async () => {
   const answers: ((problem: string | null) => void)[] = []
   const run = () => new Promise<never>((resolve) => answers.push(resolve as never))
-  const options = { env: { clock: { monotonicMs: () => 0 } }, cluster: { nodeId: 1 } }
+  const options = { env: { clock: new FakeClock().clock }, cluster: { nodeId: 1 } }
   const refused = new Metrics().counter({ name: 'chronik_refused_total', help: 'Refused batches' })
   const validator = new SchemaIdValidator({ run }, options as RegistryOptions, refused)
   const config = {

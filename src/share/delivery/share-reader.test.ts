@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import * as header from '../../records/batch-header.ts'
 import { buildBatch } from '../../records/build.ts'
 import { fillerBatch } from '../../records/filler.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import type { ShareSource, SourceRead } from '../ports.ts'
 import { CachedRead, DeliveredBatches } from './cached-read.ts'
 import { ShareReadCache } from './read-cache.ts'
@@ -44,7 +44,7 @@ test('markers, aborted batches, fillers and compacted records are not offered', 
 })
 
 test('tiered records are read once for all consumers, after a failure again, and kept until the response has left', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   let [released, ready] = [0, 0]
   const remote: SourceRead[] = [
     { errorCode: ErrorCode.REQUEST_TIMED_OUT, records: undefined, aborted: [] },

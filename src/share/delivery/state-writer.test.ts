@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { NO_DELIVERY_TOTALS, type StateBatch } from '../state/share-state.ts'
 import { StateWriter } from './state-writer.ts'
 
 const { NONE, COORDINATOR_NOT_AVAILABLE: UNKNOWN, FENCED_LEADER_EPOCH: FENCED } = ErrorCode
 
 function writerRig() {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const changes: StateBatch[] = []
   const writes: { readonly offsets: number[]; readonly end: (errorCode: ErrorCode) => void }[] = []
   const writer = new StateWriter({

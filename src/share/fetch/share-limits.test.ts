@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import type { BoundLog } from '../../env/bound-log.ts'
-import type { Timer } from '../../env/env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../../protocol/share-state-port.ts'
 import { SharePartition, type SharePartitionContext } from '../delivery/share-partition.ts'
@@ -91,13 +91,9 @@ test("one principal leaves partitions for the others' sessions", () => {
 
 test('a share partition without state asks the coordinator less and less often', async () => {
   let errorCode: ErrorCode = ErrorCode.GROUP_ID_NOT_FOUND
-  let retry = Promise.withResolvers<[delayMs: number, fire: () => void]>()
-  const after = (delayMs: number, fire: () => void): Timer => {
-    retry.resolve([delayMs, fire])
-    return { cancel: () => undefined }
-  }
+  const time = new FakeClock()
   const context = {
-    env: { clock: { nowMs: () => 0 }, timers: { after } },
+    env: time,
     cluster: { groupConfigs: () => ({}) },
     client: { send: async () => ({ errorCode, states: [] }) },
   } as unknown as SharePartitionContext
@@ -106,10 +102,9 @@ test('a share partition without state asks the coordinator less and less often',
   new SharePartition(id, source, 1, context).addWaiter({ wake: () => undefined })
   const delays: number[] = []
   while (delays.length < 8) {
-    const [delayMs, fire] = await retry.promise
-    retry = Promise.withResolvers()
-    if (delays.push(delayMs) === 7) errorCode = ErrorCode.COORDINATOR_NOT_AVAILABLE
-    fire()
+    await time.settle()
+    if (delays.length === 6) errorCode = ErrorCode.COORDINATOR_NOT_AVAILABLE
+    delays.push(time.fireNext())
   }
   assert.deepEqual(delays, [200, 400, 800, 1600, 3200, 5000, 5000, 200])
 })

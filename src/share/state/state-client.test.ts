@@ -2,10 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../base/brand.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import type { CallHandler } from '../../peers/rpc.ts'
-import type { Logger } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import type { ShareCluster } from '../ports.ts'
 import { ShareCoordinator } from './share-coordinator.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
@@ -13,11 +13,11 @@ import { ShareStateClient } from './state-client.ts'
 import { newStateCommand, type StateCommand, StateCommandKind } from './state-commands.ts'
 
 const topicId = 'AAECAwQFBgcICQoLDA0ODw'
-const log: Logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => log }
+const log = new FakeLogger()
 
 /** A client whose coordinator is on another node. */
 function remoteCoordinator() {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const configs = resolveBrokerConfigs({ staticBroker: new Map() })
   const responseBytes: number[] = []
   let serve: CallHandler

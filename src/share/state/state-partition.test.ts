@@ -1,21 +1,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
-import type { Logger } from '../../env/env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import type { ShareTopic } from '../ports.ts'
 import { newStateCommand, type StateCommand, StateCommandKind } from './state-commands.ts'
 import { ShareStatePartition } from './state-partition.ts'
 
 const { INITIALIZE, READ, WRITE, DELETE, SUMMARIZE } = StateCommandKind
 const PRUNE_MS = 300_000
-const fail = (message: string): never => assert.fail(message)
-const logger: Logger = { debug() {}, info() {}, warn: fail, error: fail, child: () => logger }
+const logger = FakeLogger.failingAt('warn')
 
 async function shardRig(log = new ReplicatedLogDouble()) {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const metadata = { hasTopic: true, catchesUp: true, hasRoom: true }
   const configs = resolveBrokerConfigs({
     staticBroker: new Map([['share.coordinator.snapshot.update.records.per.snapshot', '3']]),

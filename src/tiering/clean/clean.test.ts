@@ -6,10 +6,10 @@ import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import { resolveTopicConfigs } from '../../base/config/resolve.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { LogFields, Logger } from '../../env/env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { TierCleaner, type TieredReplica } from './clean.ts'
 import { encodeManifest } from '../manifest-codec.ts'
 import { NewObjectNames } from '../object-names.ts'
@@ -45,15 +45,13 @@ class Replica implements TieredReplica {
 }
 
 function fixture() {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const store = new MemoryObjects()
   const metadata = new TierMetadataDouble()
   metadata.topics.add(topicId)
   const metrics = new Metrics()
   const replica = new Replica()
-  const lines: string[] = []
-  const write = (message: string, fields?: LogFields) => void lines.push(`${message} ${JSON.stringify(fields)}`)
-  const log: Logger = { debug: write, info: write, warn: write, error: write, child: () => log }
+  const log = new FakeLogger()
   let made = 0
   const random = {
     bytes: (count: number) => new Uint8Array(count).fill(++made),
@@ -87,11 +85,11 @@ function fixture() {
     return [...(family?.series() ?? [])].find((one) => one !== undefined)?.value
   }
   const names = () => [...store.objects.keys()]
-  return { time, store, metadata, replica, cleaner, lines, write: put, valueOf, names }
+  return { time, store, metadata, replica, cleaner, log, write: put, valueOf, names }
 }
 
 test('a deleted topic stays in the metadata until its objects are gone', async () => {
-  const { time, store, metadata, cleaner, lines, write, valueOf, names } = fixture()
+  const { time, store, metadata, cleaner, log, write, valueOf, names } = fixture()
   write(1)
   cleaner.start()
   await time.advance(60_000)
@@ -101,7 +99,7 @@ test('a deleted topic stays in the metadata until its objects are gone', async (
   await time.advance(120_000)
   assert.deepEqual([names().length, metadata.tiers.size], [3, 1])
   assert.equal(valueOf('chronik_remote_delete_errors_total'), 2)
-  assert.equal(lines.filter((line) => line.includes('cleanup of the bucket failed')).length, 1)
+  assert.equal(log.texts.filter((line) => line.includes('cleanup of the bucket failed')).length, 1)
   store.plan = () => undefined
   await time.advance(60_000)
   assert.deepEqual([names().length, metadata.tiers.size], [0, 0])

@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import type { TierState } from '../../base/tier-state.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import { encodeManifest, encodePage } from '../manifest-codec.ts'
 import type { Manifest, TieredSegment } from '../manifest.ts'
 import { NewObjectNames, partitionFolder } from '../object-names.ts'
@@ -71,7 +71,7 @@ function fixture() {
   const store = new MemoryObjects()
   const metadata = new TierMetadataDouble()
   metadata.topics.add(topicId)
-  const check = new OrphanCheck({ store, lists: new TierLists(store) }, metadata, new VirtualTime())
+  const check = new OrphanCheck({ store, lists: new TierLists(store) }, metadata, new FakeClock())
   const names = () => [...store.objects.keys()].toSorted()
   return { store, metadata, check, names }
 }

@@ -4,9 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { Logger } from '../../env/env.ts'
 import { Prng } from '../../env/sim/prng.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { TIER_LIMITS } from '../tier-limits.ts'
 import { type CopiedPartition, Copying } from './copying.ts'
 import { MemoryObjects } from '../testing/memory-objects.ts'
@@ -26,11 +26,11 @@ interface NodeOptions {
 
 /** Leads partitions with closed segments of `segmentBytes`, one for each append. */
 class CopyingNode {
-  readonly time = new VirtualTime()
+  readonly time = new FakeClock()
   readonly store = new MemoryObjects()
   readonly register = new TierRegisterDouble()
   readonly metrics = new Metrics()
-  readonly lines: string[] = []
+  readonly log = new FakeLogger()
   readonly groups: readonly TieredReplicas[]
   readonly copying: Copying
   copies: boolean
@@ -44,8 +44,7 @@ class CopyingNode {
       { length: partitions },
       (_, i) => new TieredReplicas(asLogId(`dG9waWMtaWQtb2YtMTZiIQ-${i}`), [segmentBytes]),
     )
-    const write = (message: string): void => void this.lines.push(message)
-    const log: Logger = { debug: write, info: write, warn: write, error: write, child: () => log }
+    const { log } = this
     this.copying = new Copying({
       env: { ...this.time, random: new Prng('copying'), log },
       clusterId: 'cluster',
@@ -144,7 +143,7 @@ test('while the store is away, one call tries it now and then, and a line says s
   node.store.plan = () => ({ when: 'before', code: 'unavailable' })
   await node.time.advance(600_000)
   assert.ok(node.store.calls.length < 50, `${node.store.calls.length} calls`)
-  assert.equal(node.lines.length, 1)
+  assert.equal(node.log.lines.length, 1)
   const stalled = node.metrics.sum('chronik_remote_copy_stalled_seconds')
   assert.ok(stalled > 590 && stalled <= 600, `${stalled} s`)
   assert.equal(node.metrics.sum('chronik_remote_copy_lag_segments', { topic: 't' }), 40)
@@ -154,7 +153,7 @@ test('while the store is away, one call tries it now and then, and a line says s
     node.groups.map((group) => node.copied(group)),
     Array(20).fill(2),
   )
-  assert.equal(node.lines.length, 2)
+  assert.equal(node.log.lines.length, 2)
   assert.equal(node.metrics.sum('chronik_remote_copy_lag_bytes'), 0)
   assert.equal(node.metrics.sum('chronik_remote_copy_stalled_seconds'), 0)
   await node.copying.close()

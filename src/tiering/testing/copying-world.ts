@@ -4,9 +4,9 @@
 import assert from 'node:assert/strict'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { LogFields } from '../../env/env.ts'
 import { Prng } from '../../env/sim/prng.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import type { TierLimits } from '../tier-limits.ts'
 import { Copying } from '../copy/copying.ts'
 import { decodeManifest, decodePage } from '../manifest-codec.ts'
@@ -23,7 +23,7 @@ const LIMITS: TierLimits = { batchBytes: 900, batchSegments: 3, listedSegments: 
 
 export class CopyingWorld {
   readonly #random: Prng
-  readonly #time = new VirtualTime(undefined, 20)
+  readonly #time = new FakeClock({ microtasks: 20 })
   readonly #group = new TieredReplicas(LOG, [300, 450, 700])
   readonly #register = new TierRegisterDouble()
   readonly #store = new MemoryObjects()
@@ -53,11 +53,7 @@ export class CopyingWorld {
   #start(replica: TieredReplica): { readonly copying: Copying; readonly hear: () => void } {
     const { hear, ...register } = this.#register.node()
     replica.beforeRead = () => this.#step()
-    const ignore = (): void => {}
-    const fail = (message: string, fields?: LogFields): void => {
-      throw new Error(`${message}: ${String(fields?.['error'])}`)
-    }
-    const log = { debug: ignore, info: ignore, warn: ignore, error: fail, child: () => log }
+    const log = FakeLogger.failingAt('error')
     const copying = new Copying({
       env: { ...this.#time, random: this.#random, log },
       clusterId: 'cluster',

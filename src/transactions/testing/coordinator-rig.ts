@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId } from '../../base/brand.ts'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import type { Logger } from '../../env/env.ts'
+import { FakeClock } from '../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { ReplicatedLogDouble } from '../../replicated-log/testing/double.ts'
-import { VirtualTime } from '../../replicated-log/testing/virtual-time.ts'
 import type { TransactionMarker, UnendedTransaction } from '../../replicated-log/transaction-ports.ts'
 import { packPartitions } from '../partition-set.ts'
 import type { LocalParticipant, TransactionCluster } from '../transaction-cluster.ts'
@@ -53,7 +53,7 @@ export class PartitionDouble implements LocalParticipant {
 }
 
 export async function coordinatorRig(configTexts: Readonly<Record<string, string>> = {}) {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const log = new ReplicatedLogDouble()
   const metrics = new Metrics()
   const [a, b, offsets] = ['a', 'b', 'offsets'].map((topic) => new PartitionDouble(topic))
@@ -81,9 +81,7 @@ export async function coordinatorRig(configTexts: Readonly<Record<string, string
     ledParticipants: () => topics.values(),
     nextProducerId: async () => nextProducerId++,
   }
-  const ignore = (): void => {}
-  const logger: Logger = { debug: ignore, info: ignore, warn: ignore, error: assert.fail, child: () => logger }
-  const env = { clock: time.clock, timers: time.timers, host: time.host, log: logger }
+  const env = { ...time, log: FakeLogger.failingAt('error') }
   const configs = resolveBrokerConfigs({ staticBroker: new Map(Object.entries(configTexts)) })
   const coordinator = new TransactionCoordinator({ env, cluster, metrics, configs: () => configs, calls: undefined })
   coordinator.addPartition(0, log)

@@ -9,10 +9,10 @@ import { type OperationName, operations } from '../../../src/admin/api/operation
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { batchOf, produceRequest } from '../../../src/broker/testing/requests.ts'
-import { LinesLog } from '../../../src/broker/testing/rig.ts'
 import type { LogFields } from '../../../src/env/env.ts'
 import { callHttp } from '../../../src/env/node/http-client.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { FakeLogger } from '../../../src/env/testing/fake-logger.ts'
 import { APIS } from '../../../src/protocol/apis.ts'
 import type { Authorizer } from '../../../src/security/authorizer.ts'
 import { AclOperation } from '../../../src/security/rights.ts'
@@ -21,10 +21,9 @@ import { Chronik } from '../../../src/server/chronik.ts'
 const ALL = Object.entries<Operation>(operations)
 const env = nodeEnv()
 const audited: LogFields[] = []
-const log = new LinesLog()
-log.info = (_message?: string, fields: LogFields = {}): void => {
+const log = new FakeLogger('info', ({ fields }) => {
   if (fields['event'] === 'access') audited.push(fields)
-}
+})
 let hidesNames = false
 const authorizer: Authorizer = {
   allows: ({ principal }, _operation, _resource, name) =>

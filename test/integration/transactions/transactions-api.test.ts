@@ -4,7 +4,6 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { ApiCaller } from '../../../src/admin/testing/call-api.ts'
 import { parseAddresses } from '../../../src/base/given-values.ts'
-import { LinesLog } from '../../../src/broker/testing/rig.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { HeartbeatMember } from '../../../src/client/consumer/heartbeat-member.ts'
 import { ShareConsumer, type SharedRecord } from '../../../src/client/share/share-consumer.ts'
@@ -13,15 +12,15 @@ import { TransactionalProducer } from '../../../src/client/transactions/transact
 import type { LogFields } from '../../../src/env/env.ts'
 import { callHttp } from '../../../src/env/node/http-client.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
+import { FakeLogger } from '../../../src/env/testing/fake-logger.ts'
 import type { Authorizer } from '../../../src/security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../src/security/rights.ts'
 import { Chronik } from '../../../src/server/chronik.ts'
 
 const audited: LogFields[] = []
-const log = new LinesLog()
-log.info = (_message?: string, fields: LogFields = {}): void => {
+const log = new FakeLogger('info', ({ fields }) => {
   if (fields['action'] === 'transaction.abort') audited.push(fields)
-}
+})
 let denied: readonly [AclOperation, AclResource] | undefined
 const authorizer: Authorizer = {
   allows: ({ principal }, operation, resource) =>

@@ -3,6 +3,7 @@
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId, type NodeId } from '../../../src/base/brand.ts'
 import type { Timers } from '../../../src/env/env.ts'
+import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { Rpc } from '../../../src/peers/rpc.ts'
 import type { RaftGroup } from '../../../src/replication/group/group.ts'
 import { Healing } from '../../../src/replication/loss/healing.ts'
@@ -10,7 +11,6 @@ import { LeaderTransfers, type TransferNode } from '../../../src/replication/lea
 import { LossAcceptance } from '../../../src/replication/loss/loss-acceptance.ts'
 import type { CallMethod } from '../../../src/peers/methods.ts'
 import { QuorumDescriptions } from '../../../src/replication/leader/quorum.ts'
-import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { buildBatch } from '../../../src/records/build.ts'
 
 export interface Conversation {
@@ -50,7 +50,7 @@ function hurried(): Timers {
 /** Leads nothing; node 3 does. */
 const follower = (): Omit<TransferNode, 'calls'> & { isFit: TransferNode['isLeaderEligible'] } => ({
   nodeId: one,
-  clock: new ManualTimers(),
+  clock: new FakeClock({ nowMs: 1_001_000 }),
   timers: hurried(),
   timing: { transferMs: 1_000 },
   leaderOf: () => ({ nodeId: three, epoch: term }),

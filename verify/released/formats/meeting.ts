@@ -2,6 +2,7 @@
 
 import { asNodeId } from '../../../src/base/brand.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
+import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import { Formation, type FormationOptions } from '../../../src/peers/formation.ts'
 import {
   decodeStatus,
@@ -9,7 +10,6 @@ import {
   type FormationStatus,
   STATUS_VERSION,
 } from '../../../src/peers/formation-status.ts'
-import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { AcceptorHandshake, DiallerHandshake } from '../../../src/peers/transport/handshake.ts'
 import { decodeMessage, encodeMessage, type HandshakeMessage } from '../../../src/peers/transport/handshake-messages.ts'
 import type { PeerAddress } from '../../../src/peers/transport/transport.ts'
@@ -131,7 +131,7 @@ const peers = format<readonly PeerAddress[]>({
     const said: Uint8Array[] = []
     const node = new Formation({
       peers: list,
-      timers: new ManualTimers(),
+      timers: new FakeClock(),
       log: createLogger({ level: 'silent' }),
       self: { nodeId: one, directoryId: 'x', presentId: 'x' },
       formed: undefined,

@@ -2,12 +2,12 @@
 
 import { asLeaderEpoch, asLogId, asNodeId, asOffset, type LogId } from '../../../src/base/brand.ts'
 import type { Position } from '../../../src/base/position.ts'
+import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import { DiskHealth } from '../../../src/peers/disk-health.ts'
 import { decodeGroupMessage, encodeGroupMessage } from '../../../src/replication/group/group-codec.ts'
 import { readGroupId } from '../../../src/replication/group/group-id.ts'
 import { decodeLagging, encodeLagging, type LaggingByGroup } from '../../../src/replication/leader/in-sync.ts'
 import { decodeHeartbeat, encodeHeartbeat, type Heartbeat } from '../../../src/peers/liveness/heartbeat.ts'
-import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { FrameReader, frameHeader } from '../../../src/peers/transport/frames.ts'
 import { UnknownGroups } from '../../../src/replication/unknown-groups.ts'
 import { Reader } from '../../../src/protocol/reader.ts'
@@ -105,7 +105,7 @@ const fitness = format<Fit>({
 })
 
 function fitnessOf({ isFull, isSuspect }: Fit, say: (status: Uint8Array) => void): DiskHealth {
-  const time = new ManualTimers()
+  const time = new FakeClock()
   return new DiskHealth({
     clock: time,
     timers: time,

@@ -5,10 +5,10 @@ import { EventLog } from '../../../src/admin/watch/event-log.ts'
 import { createLogger } from '../../../src/env/node/logger.ts'
 import type { Rpc } from '../../../src/peers/rpc.ts'
 import { encodeDescriptor } from '../../../src/replication/group/descriptor.ts'
-import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { LostGroups, type LostGroupsOptions } from '../../../src/replication/loss/lost-groups.ts'
 import { EndOffsets, type EndOffsetsOptions } from '../../../src/admin/metrics/end-offsets.ts'
 import { Watching, type WatchingOptions } from '../../../src/admin/watch/watching.ts'
+import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { StoredLog } from '../../../src/storage/store.ts'
 import type { Conversation } from './calls.ts'
 
@@ -23,7 +23,7 @@ const endOffsets: Conversation = {
     const partitions = [{ index: 0 }, { index: 1 }]
     const image = { topics: new Map([['t', { id: 'id', name: 't', partitions }]]) }
     const asking = new EndOffsets({
-      timers: new ManualTimers(),
+      timers: new FakeClock(),
       calls,
       controller: { image },
       topics: () => ['t'],
@@ -91,7 +91,7 @@ const watching: Conversation = {
 }
 
 async function watchingNode(nodeId: number, calls: Rpc) {
-  const time = new ManualTimers()
+  const time = new FakeClock({ nowMs: 1_001_000 })
   const events = new EventLog(time)
   const log = events.watch(createLogger({ level: 'silent' }))
   const disk = { freeBytes: () => Promise.resolve(LARGE), sizeBytes: () => Promise.resolve(LARGE) }
@@ -106,7 +106,7 @@ async function watchingNode(nodeId: number, calls: Rpc) {
   } as unknown as WatchingOptions)
   log.warn('a disk is slow', { event: 'disk', directory: '/data', bytes: LARGE, full: false })
   log.info('something else')
-  await time.pass(PASSED_MS)
+  await time.advance(PASSED_MS)
   return { time, watch: node.watch }
 }
 

@@ -7,8 +7,8 @@ import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
 import { Level, LEVEL_FEATURE } from '../../../src/base/format-level.ts'
 import { CallMethod } from '../../../src/peers/methods.ts'
 import type { CallHandler, Rpc } from '../../../src/peers/rpc.ts'
-import { ManualTimers } from '../../../src/peers/testing/manual-timers.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
+import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
@@ -42,7 +42,7 @@ function loopback(expected: number) {
 /** The leader has partition 0, whose offsets 7 to 9 are markers, and lacks partition 1. */
 const skippedOffsets: Sample = async () => {
   const { calls, sent } = loopback(18)
-  const timers = new ManualTimers()
+  const timers = new FakeClock()
   const position = { topic: 't', partition: 0, offset: 2, readCommitted: true }
   const asking = new SkippedOffsets({
     timers,

@@ -3,13 +3,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ObjectStoreError } from '../../../objects/object-store.ts'
-import { VirtualTime } from '../../../replicated-log/testing/virtual-time.ts'
 import type { Here } from '../here.ts'
 import type { Visit } from '../operation.ts'
+import { FakeClock } from '../../../env/testing/fake-clock.ts'
 import { tierHandlers } from './tiers.ts'
 
 test('a store that does not answer is not taken for a node that does not', async () => {
-  const time = new VirtualTime()
+  const time = new FakeClock()
   const { promise: asked, reject } = Promise.withResolvers<never>()
   const here = { timers: time.timers, cleaner: { check: () => asked } }
   const input = { params: {}, query: undefined, body: { remove: false } }

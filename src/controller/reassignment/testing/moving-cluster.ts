@@ -5,20 +5,21 @@ import { asLeaderEpoch, asNodeId, asOffset, type LogId } from '../../../base/bra
 import { KNOWN_LEVELS, type LevelRange } from '../../../base/format-level.ts'
 import type { Voter } from '../../../base/voter.ts'
 import { ReplicatedLogDouble } from '../../../replicated-log/testing/double.ts'
-import { VirtualTime } from '../../../replicated-log/testing/virtual-time.ts'
 import type { CommandResult } from '../../commands.ts'
 import { Controller } from '../../controller.ts'
 import { logIdOf, METADATA_LOG_ID, type MetadataImage, type PartitionImage } from '../../metadata/metadata-image.ts'
-import { portsOf, silent } from '../../testing/controller-double.ts'
+import { portsOf } from '../../testing/controller-double.ts'
 import { groupOf } from '../groups.ts'
 import { nodeIdsOf } from '../membership.ts'
+import { FakeClock } from '../../../env/testing/fake-clock.ts'
+import { FakeLogger } from '../../../env/testing/fake-logger.ts'
 
 export const voterOn = (id: number): Voter => ({ nodeId: asNodeId(id), directoryId: `d${id}` })
 
 export class MovingCluster {
   readonly down = new Set<number>()
-  readonly #time = new VirtualTime()
-  readonly #ports = { ...portsOf(this.#time), log: silent }
+  readonly #time = new FakeClock()
+  readonly #ports = { ...portsOf(this.#time), log: new FakeLogger() }
   readonly #log = new ReplicatedLogDouble({ id: METADATA_LOG_ID })
   readonly #configs: ReadonlyMap<string, string>
   readonly #levels: LevelRange
