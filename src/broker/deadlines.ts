@@ -5,7 +5,7 @@ import type { Clock, Timer, Timers } from '../env/env.ts'
 
 const STEP_MS = 20
 
-export interface Deadline {
+export interface PendingDeadline {
   readonly atMs: number
   /** Undefined once it was called or cancelled. */
   callback: (() => void) | undefined
@@ -21,7 +21,7 @@ export class Deadlines {
    * In the order in which they came, with some that are over: they are swept out together, which costs each request less than a
    * place in a set would.
    */
-  #all: Deadline[] = []
+  #all: PendingDeadline[] = []
   #waiting = 0
   #timer: Timer | undefined
   #timerAtMs = Infinity
@@ -36,7 +36,7 @@ export class Deadlines {
   }
 
   /** Calls `callback` once after `delayMs`, unless cancelled. It must not throw. */
-  after(delayMs: number, callback: () => void): Deadline {
+  after(delayMs: number, callback: () => void): PendingDeadline {
     const deadline = { atMs: this.#clock.monotonicMs() + delayMs, callback }
     this.#all.push(deadline)
     this.#waiting++
@@ -44,7 +44,7 @@ export class Deadlines {
     return deadline
   }
 
-  cancel(deadline: Deadline): void {
+  cancel(deadline: PendingDeadline): void {
     if (deadline.callback === undefined) return
     deadline.callback = undefined
     this.#waiting--
@@ -87,7 +87,7 @@ export class Deadlines {
     if (nextMs < Infinity) this.#schedule(nextMs)
   }
 
-  #call(deadline: Deadline): void {
+  #call(deadline: PendingDeadline): void {
     const { callback } = deadline
     if (callback === undefined) return
     this.cancel(deadline)

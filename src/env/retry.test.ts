@@ -9,9 +9,9 @@ import {
   retry,
   RetryLoop,
   type RetryPolicy,
-  sleep,
+  sleepFor,
   wideJitter,
-  withTimeout,
+  raceTimeout,
 } from './retry.ts'
 import { FakeClock } from './testing/fake-clock.ts'
 
@@ -36,11 +36,11 @@ async function failing(
   return { began, endedMs }
 }
 
-test('sleep ends on time or when it is aborted, and leaves neither a timer nor a listener', async () => {
+test('sleepFor ends on time or when it is aborted, and leaves neither a timer nor a listener', async () => {
   const time = new FakeClock({ monotonicMs: 0 })
   const stop = new AbortController()
   const woken: number[] = []
-  const start = (ms: number): void => void sleep(time, ms, stop.signal).then(() => woken.push(time.monotonicMs()))
+  const start = (ms: number): void => void sleepFor(time, ms, stop.signal).then(() => woken.push(time.monotonicMs()))
   for (const ms of [10, 100]) start(ms)
   await time.advance(30)
   assert.equal(getEventListeners(stop.signal, 'abort').length, 1)
@@ -50,14 +50,14 @@ test('sleep ends on time or when it is aborted, and leaves neither a timer nor a
   assert.deepEqual([woken, time.timerCount, getEventListeners(stop.signal, 'abort')], [[10, 30, 30], 0, []])
 })
 
-test('withTimeout passes on a result or an error, and drops one that is late', async () => {
+test('raceTimeout passes on a result or an error, and drops one that is late', async () => {
   const time = new FakeClock()
-  assert.equal(await withTimeout(time, Promise.resolve(1), 10), 1)
-  await assert.rejects(withTimeout(time, Promise.reject(new Error('early')), 10), /early/)
+  assert.equal(await raceTimeout(time, Promise.resolve(1), 10), 1)
+  await assert.rejects(raceTimeout(time, Promise.reject(new Error('early')), 10), /early/)
   assert.equal(time.timerCount, 0)
-  const late = withTimeout(
+  const late = raceTimeout(
     time,
-    sleep(time, 11).then(() => assert.fail('late')),
+    sleepFor(time, 11).then(() => assert.fail('late')),
     10,
   )
   await time.advance(11)
@@ -109,7 +109,7 @@ test('the first attempt that fails at or after the deadline is the last', async 
 })
 
 test('a slow attempt is neither interrupted nor overlapped, and the timeout may begin at its failure', async () => {
-  const slow = (time: FakeClock): Promise<void> => sleep(time, 100)
+  const slow = (time: FakeClock): Promise<void> => sleepFor(time, 100)
   assert.deepEqual(await failing({ delay: 10, timeoutMs: 50 }, slow), { began: [0], endedMs: 100 })
   const fromFailure = await failing({ delay: 10, timeoutMs: 120, timeoutFrom: 'first-failure' }, slow)
   assert.deepEqual(fromFailure, { began: [0, 110, 220], endedMs: 320 })
@@ -129,7 +129,7 @@ test('no attempt begins after an abort, whether it comes during a wait or during
     const stop = new AbortController()
     const outcome = await failing({ delay: 100, signal: stop.signal }, (time) => {
       time.after(5, () => stop.abort())
-      return sleep(time, workMs)
+      return sleepFor(time, workMs)
     })
     assert.deepEqual(outcome, { began: [0], endedMs })
   }

@@ -13,7 +13,7 @@ export interface RetryEnv {
 }
 
 /** Resolves after `delayMs`, or as soon as `signal` is aborted, which also cancels the timer. Never rejects. */
-export function sleep(timers: Delays, delayMs: number, signal?: AbortSignal): Promise<void> {
+export function sleepFor(timers: Delays, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve()
     const wake = (): void => {
@@ -27,7 +27,7 @@ export function sleep(timers: Delays, delayMs: number, signal?: AbortSignal): Pr
 }
 
 /** Settles as `work` does, or resolves with undefined after `timeoutMs`. The work then continues, and its outcome is dropped. */
-export async function withTimeout<T>(timers: Delays, work: Promise<T>, timeoutMs: number): Promise<T | undefined> {
+export async function raceTimeout<T>(timers: Delays, work: Promise<T>, timeoutMs: number): Promise<T | undefined> {
   const { promise: timeout, resolve } = Promise.withResolvers<undefined>()
   const timer = timers.after(timeoutMs, () => resolve(undefined))
   try {
@@ -64,7 +64,7 @@ export class Deadline {
 }
 
 /** Exponential back-off: `firstMs` after the first failure, doubled after each further one, up to `maxMs`. */
-export interface Backoff {
+export interface BackoffPolicy {
   readonly firstMs: number
   readonly maxMs: number
   /** Draws a factor for the capped delay, so that callers that failed together do not retry together. */
@@ -81,14 +81,14 @@ export const wideJitter = (random: Pick<Random, 'float'>) => (): number => 0.5 +
 const DOUBLINGS_MAX = 40
 
 /** The delay after that many consecutive failures. */
-export function backoffMs({ firstMs, maxMs, jitter }: Backoff, failures: number): number {
+export function backoffMs({ firstMs, maxMs, jitter }: BackoffPolicy, failures: number): number {
   const doublings = Math.min(Math.max(failures - 1, 0), DOUBLINGS_MAX)
   return Math.min(firstMs * 2 ** doublings, maxMs) * (jitter?.() ?? 1)
 }
 
 export interface RetryPolicy {
   /** The wait between two attempts: milliseconds, a back-off, or a function from the number of failures to milliseconds. */
-  readonly delay: number | Backoff | ((failures: number) => number)
+  readonly delay: number | BackoffPolicy | ((failures: number) => number)
   /** An attempt that fails after this time is the last. `RetryLoop.deadline` can restart it. Default: no limit. */
   readonly timeoutMs?: number
   /** From the first failure on, a slow first attempt is still retried. Default: from the start. */
@@ -129,7 +129,7 @@ export class RetryLoop {
     if (this.isExhausted) return false
     if (this.#isTimeoutPending) this.deadline.restart()
     const { signal } = this.#policy
-    await sleep(this.#timers, this.#delayMs(this.#attempt++), signal)
+    await sleepFor(this.#timers, this.#delayMs(this.#attempt++), signal)
     return signal?.aborted !== true
   }
 

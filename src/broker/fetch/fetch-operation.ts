@@ -8,7 +8,7 @@
 
 import type { Env, Timer } from '../../env/env.ts'
 import type { FetchAnswer } from '../../partition/fetch.ts'
-import type { Deadline, Deadlines } from '../deadlines.ts'
+import type { PendingDeadline, Deadlines } from '../deadlines.ts'
 import { type FetchEntry, isUrgent, recordBytesOf, release } from './fetch-entry.ts'
 import { FetchReader, type FetchSource, type Finder, type ReadLimits, type ReadStep } from './fetch-reader.ts'
 import type { ActiveFetch, FetchSet } from './fetch-set.ts'
@@ -38,7 +38,7 @@ export class FetchOperation implements ActiveFetch {
   #readableBytes = 0
   /** Set while the fetch waits. */
   #waiting: PromiseWithResolvers<void> | undefined
-  #deadline: Deadline | undefined
+  #deadline: PendingDeadline | undefined
   #probeTimer: Timer | undefined
   #state: 'running' | 'ended' | 'superseded' = 'running'
 

@@ -13,7 +13,7 @@ import type { produce } from '../../protocol/messages/produce.ts'
 import type { CommitOutcome } from '../../replicated-log/replicated-log.ts'
 import { allowsOnCluster } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { Deadline } from '../deadlines.ts'
+import type { PendingDeadline } from '../deadlines.ts'
 import { CLOSE_CONNECTION, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
 import { CurrentLeaders } from '../handlers/current-leaders.ts'
 import { localWaitMs } from '../handlers/with-timeout.ts'
@@ -60,7 +60,7 @@ export class ProduceOperation {
   /** Kafka would wait for followers too, and so apply the request's timeout. */
   #awaitsFollowers = false
   #complete: ((outcome: Outcome<Response>) => void) | undefined
-  #deadline: Deadline | undefined
+  #deadline: PendingDeadline | undefined
   #leaders: CurrentLeaders | undefined
   #firstRejected: ProduceEntry | undefined
 
