@@ -121,10 +121,12 @@ function addProgram(target, cpu) {
       rmSync(join(place, name), { recursive: true, force: true })
     }
   }
-  // The program holds what it uses of zod. The others are the sources of these packages' `dist`.
-  for (const name of ['zod', 'ajv/lib', 'ajv-draft-04/src']) {
+  // The program holds what it uses of zod. The others are the sources of these packages' `dist`, and a build for browsers.
+  for (const name of ['zod', 'ajv/lib', 'ajv-draft-04/src', 're2js/build/index.umd.js']) {
     rmSync(join(place, 'node_modules', name), { recursive: true })
   }
+  // Messages name pages of the manual.
+  for (const page of globSync('docs/**/*.md', { exclude: ['docs/decisions'] })) copy(page, join(place, page))
   addCommand(target, place)
 }
 

@@ -112,6 +112,10 @@ describe('what it holds', () => {
     assert.ok(whole - node - libraries < 10 * MB)
   })
 
+  test('has the pages that its messages name', () => {
+    assert.ok(files.includes('opt/chronik/docs/operations/security.md'))
+  })
+
   test('has neither shell nor npm nor sources', () => {
     const programs = files.filter((file) => /^(usr\/)?s?bin\//.test(file))
     assert.deepEqual(programs.sort(), ['usr/bin/chronik', 'usr/bin/node'])
