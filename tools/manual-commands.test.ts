@@ -8,7 +8,7 @@ import { type Command, CommanderError } from 'commander'
 import { Failure } from '../src/base/failure.ts'
 import { commands } from '../src/cli/commands.ts'
 import { programFor } from '../src/cli/program.ts'
-import { chronikCalls, commandLines, quotedCommands } from './manual-commands.ts'
+import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } from './manual-commands.ts'
 
 const root = join(import.meta.dirname, '..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
@@ -70,4 +70,22 @@ test('a wrong command, option or argument count is found', async () => {
   ]
   for (const line of wrong) assert.equal((await problemsIn(`\`\`\`sh\n${line}\n\`\`\``)).length, 1, line)
   assert.equal((await problemsIn('Run `chronik topic create`, or `chronik topic make`.')).length, 1)
+})
+
+test('a transcript pairs each command with its output, which must match in full', () => {
+  const steps = transcript('```console\n$ one\n$ two\nnode … is up (1.5 s)\n…\nend\n```\n')
+  assert.deepEqual(
+    steps.map(({ command }) => command),
+    ['one', 'two'],
+  )
+  const [silent = '', shown = ''] = steps.map(({ output }) => output)
+  assert.ok(showsOutput(silent, '\n') && !showsOutput(silent, 'a warning\n'))
+  assert.ok(showsOutput(shown, 'node  2 is up (1.5 s)\n\nmore\nlines\nend\n'))
+  for (const printed of [
+    'node 2 is down (1.5 s)\nend',
+    'node 2 is up (125 s)\nend',
+    'node 2 is up (1.5 s)\nend\nmore',
+    '',
+  ])
+    assert.ok(!showsOutput(shown, printed), printed)
 })

@@ -1,4 +1,4 @@
-// Finds the `chronik` commands in a page of the manual.
+// Finds the commands in a page of the manual, and the output that it shows for them.
 
 /** The lines of the page's shell examples that call `chronik`, each on one line and without its comment. */
 export function commandLines(page: string): string[] {
@@ -39,4 +39,24 @@ export function chronikCalls(line: string): string[][] {
     const isCall = /^(\S*bin\/)?chronik$/.test(words[start] ?? '') && words.length > start + 1
     return isCall ? [words.slice(start + 1)] : []
   })
+}
+
+/** The commands of the page's `console` examples, each with the output that the page shows for it. */
+export function transcript(page: string): { command: string; output: string }[] {
+  return [...page.matchAll(/^```console\n([^]*?)^```/gm)].flatMap(([, block = '']) =>
+    [...block.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm)].map(([, command = '', output = '']) => ({ command, output })),
+  )
+}
+
+/**
+ * Whether `printed` is the output that a page shows, apart from blank lines and the width of spaces. In `shown`, `…` stands for
+ * any text within a line, and a line that is only `…` for any number of lines.
+ */
+export function showsOutput(shown: string, printed: string): boolean {
+  const linesOf = (text: string): string[] =>
+    (text.match(/\S.*/g) ?? []).map((line) => line.trim().replaceAll(/\s+/g, ' '))
+  const pattern = linesOf(shown).map((line) =>
+    line === '…' ? '(?:.*\\n)*' : `${line.replaceAll(/[^\w …]/g, '\\$&').replaceAll('…', '.+')}\\n`,
+  )
+  return new RegExp(`^${pattern.join('')}$`).test([...linesOf(printed), ''].join('\n'))
 }

@@ -9,7 +9,7 @@ import { importsOf, rules, type Problem, type SourceFile } from './tidy.ts'
 
 const root = join(import.meta.dirname, '..')
 const isText =
-  /\.(ts|tsx|css|html|mts|mjs|js|jsonc?|md|toml|yaml|yml|sh|java|py|go|rs|tla|cfg|txt)$|(^|\/)[^.]+$|(^|\/)\.[^.]+$/
+  /\.(ts|tsx|css|html|mts|mjs|js|jsonc?|md|toml|yaml|yml|sh|java|py|go|rs|tla|cfg|txt|tpl|service|conf)$|(^|\/)[^.]+$|(^|\/)\.[^.]+$/
 
 /** Pages show them; there is nothing in them to read. */
 const isPicture = /\.(png|svg)$/
@@ -100,11 +100,16 @@ const canaries: Readonly<Record<string, readonly SourceFile[]>> = {
     { path: 'src/base/x.ts', text: 'export const a = 1\n' },
     { path: 'src/raft/x.ts', text: 'export interface a {}\n' },
   ],
-  'doc-paths': [
-    { path: 'README.md', text: 'see [this](docs/missing.md)' },
-    { path: 'docs/ARCHITECTURE.md', text: 'see `src/base/missing.ts`' },
+  'doc-links': [
+    { path: 'README.md', text: '# Here\n\n[good](#here), [bad](#there)' },
+    { path: 'docs/guides/a.md', text: 'see [this](../missing.md)' },
+    { path: 'docs/b.md', text: '# Moved\n\nsee `src/base/missing.ts`' },
+    { path: 'src/base/w.ts', text: 'see docs/missing.md' },
+    { path: 'src/base/x.ts', text: 'see "Missing" in docs/guides/a.md' },
+    { path: 'src/base/y.ts', text: 'see docs/b.md' },
+    { path: 'ops/alerts.yaml', text: 'runbook: docs/guides/a.md#missing' },
   ],
-  'doc-anchors': [{ path: 'README.md', text: '# Here\n\n[good](#here), [bad](#there)' }],
+  'doc-index': [{ path: 'docs/guides/a.md', text: '# Not listed' }],
   pins: [{ path: 'package.json', text: '{"devDependencies":{"a":"^1.2.3"}}' }],
   declared: [
     { path: 'src/base/x.ts', text: "import a from 'undeclared'\n" },

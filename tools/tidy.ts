@@ -4,7 +4,7 @@
 import { dirname, join, normalize } from 'node:path/posix'
 import { type Lock, missingFromLock } from './complete-lock.ts'
 import { mayImport, rooms } from './layers.ts'
-import { docAnchors } from './tidy-anchors.ts'
+import { docIndex, docLinks } from './tidy-docs.ts'
 
 export interface SourceFile {
   /** Relative to the repository, with `/`. */
@@ -261,24 +261,6 @@ const namesOnce: Rule = {
   },
 }
 
-const docPaths: Rule = {
-  name: 'doc-paths',
-  why: 'pages name files that exist',
-  check: (files) => {
-    const known = new Set(files.map(({ path }) => path))
-    const exists = (path: string): boolean =>
-      known.has(path) || files.some((file) => file.path.startsWith(`${path.replace(/\/$/, '')}/`))
-    return files
-      .filter(({ path }) => path.endsWith('.md') && path !== 'CHANGELOG.md')
-      .flatMap(({ path, text }) =>
-        [...text.matchAll(/`((?:src|console|tools|test|verify|bench|docs|bin)\/[\w./-]*)`|\]\(([\w][\w./-]*)\)/g)]
-          .map((match) => match[1] ?? normalize(join(dirname(path), match[2] ?? '')))
-          .filter((named) => !exists(named))
-          .map((named) => ({ rule: 'doc-paths', path, line: 0, detail: `there is no ${named}` })),
-      )
-  },
-}
-
 interface Manifest {
   readonly dependencies?: Readonly<Record<string, string>>
   readonly devDependencies?: Readonly<Record<string, string>>
@@ -406,8 +388,8 @@ export const rules: readonly Rule[] = [
   moduleState,
   barrels,
   namesOnce,
-  docPaths,
-  docAnchors,
+  docLinks,
+  docIndex,
   pins,
   declared,
   licences,

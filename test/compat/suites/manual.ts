@@ -9,6 +9,7 @@ import { check } from '../clients/host.ts'
 import { Program } from '../program.ts'
 import { orInstall, works } from '../install.ts'
 import type { Context, Suite } from '../suite.ts'
+import { followTutorial } from './tutorial.ts'
 
 const root = path.resolve(import.meta.dirname, '../../..')
 
@@ -72,12 +73,12 @@ const ADAPTED: readonly [RegExp, string][] = [
 
 export const manualSuite: Suite = {
   name: 'manual',
-  needs: [],
+  needs: ['kcat'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
     const missing = await orInstall(
-      async () => (await works('jq', ['-V'])) && (await works('openssl', ['version'])),
-      ['jq', 'openssl'],
+      async () => (await works('jq', ['-V'])) && (await works('openssl', ['version'])) && (await works('curl', ['-V'])),
+      ['jq', 'openssl', 'curl'],
     )
     if (missing !== undefined) throw new Error(missing)
     const reader = new Reader(context, await context.freePorts(3))
@@ -87,11 +88,12 @@ export const manualSuite: Suite = {
       ...ADAPTED.map(([pattern]) => pattern).filter((one) => !all.some((line) => one.test(line))),
     ]
     check(stale.length === 0, `no command of the manual matches ${stale.join(', ')}`)
-    return Object.keys(PAGES).map((page) => ({
+    const pages = Object.keys(PAGES).map((page) => ({
       name: `the commands of ${page}`,
       timeoutMs: 600_000,
       run: () => reader.follow(page),
     }))
+    return [{ name: 'the tutorial', timeoutMs: 600_000, run: () => followTutorial(context) }, ...pages]
   },
 }
 

@@ -1,0 +1,100 @@
+// The rules for the manual: links and mentions lead to pages and headings that exist, and the index lists every page.
+
+import { dirname, join, normalize, relative } from 'node:path/posix'
+import type { Problem, Rule, SourceFile } from './tidy.ts'
+
+const INDEX = 'docs/README.md'
+
+const pagesOf = (files: readonly SourceFile[]): SourceFile[] => files.filter(({ path }) => path.endsWith('.md'))
+
+/** Such a page only keeps a path working that a released version prints. */
+const isForwarding = ({ text }: SourceFile): boolean => text.startsWith('# Moved\n')
+
+/** As GitHub derives it. */
+const anchorOf = (heading: string): string =>
+  heading
+    .toLowerCase()
+    .replaceAll(/[^\p{L}\p{N}_ -]/gu, '')
+    .replaceAll(' ', '-')
+
+const anchorsOf = (text: string): string[] =>
+  [...text.matchAll(/^#+ (.*)$|<a id="(.*?)">/gm)].map(([, heading = '', id]) => id ?? anchorOf(heading))
+
+export interface Reference {
+  /** Relative to the repository. */
+  readonly target: string
+  readonly anchor: string | undefined
+}
+
+/** The pages that code names. A section is named by an anchor, or by its heading in quotes: `"Heading" in PAGE`, `PAGE, "Heading"`. */
+export function mentionsIn(text: string): Reference[] {
+  const pattern = /(?:"([^"\n]+)" in )?\b(docs\/[\w/-]+\.md)(?:#([\w-]+)|, "([^"\n]+)")?/g
+  return [...text.matchAll(pattern)].map(([, before, target = '', anchor, after]) => {
+    const heading = before ?? after
+    return { target, anchor: heading === undefined ? anchor : anchorOf(heading) }
+  })
+}
+
+/** A page's relative links, and the paths that it quotes. */
+function linksIn({ path, text }: SourceFile): Reference[] {
+  const links = [...text.matchAll(/\]\(([\w./-]*)(?:#([^)]+))?\)/g)].map(([, to = '', anchor]) => ({
+    target: to === '' ? path : normalize(join(dirname(path), to)),
+    anchor,
+  }))
+  // The changelog also names files that no longer exist.
+  if (path === 'CHANGELOG.md') return links
+  const quoted = [...text.matchAll(/`((?:src|console|tools|test|verify|harness|bench|docs|bin)\/[\w./-]*)`/g)]
+  return [...links, ...quoted.map(([, target = '']) => ({ target, anchor: undefined }))]
+}
+
+/** Undefined if the file or folder exists, and has the anchor. */
+export function whyBroken({ target, anchor }: Reference, files: readonly SourceFile[]): string | undefined {
+  const folder = `${target.replace(/\/$/, '')}/`
+  const found = files.find(({ path }) => path === target || path.startsWith(folder))
+  if (found === undefined) return `there is no ${target}`
+  return anchor === undefined || anchorsOf(found.text).includes(anchor)
+    ? undefined
+    : `${target} has no heading #${anchor}`
+}
+
+/** The changelog links to pages at the top of docs/, where they were when it was written. */
+function atNewPlace({ target, anchor }: Reference, files: readonly SourceFile[]): Reference {
+  const name = target.replace('operations.md', 'production.md').replace('docs', '')
+  return { target: files.find(({ path }) => path !== target && path.endsWith(name))?.path ?? target, anchor }
+}
+
+export const docLinks: Rule = {
+  name: 'doc-links',
+  why: 'pages, messages, alerts and comments name files and headings that exist',
+  check: (files) => {
+    const forwarding = new Set(
+      pagesOf(files)
+        .filter(isForwarding)
+        .map(({ path }) => path),
+    )
+    return files
+      .filter(({ path }) => !/^tools\/(.*\/)?tidy/.test(path))
+      .flatMap((file) =>
+        (file.path.endsWith('.md') ? linksIn(file) : mentionsIn(file.text)).flatMap((reference): Problem[] => {
+          if (file.path === 'CHANGELOG.md') reference = atNewPlace(reference, files)
+          const detail = forwarding.has(reference.target)
+            ? `${reference.target} has moved`
+            : whyBroken(reference, files)
+          return detail === undefined ? [] : [{ rule: 'doc-links', path: file.path, line: 0, detail }]
+        }),
+      )
+  },
+}
+
+export const docIndex: Rule = {
+  name: 'doc-index',
+  why: `${INDEX} has a row for every page but the decisions`,
+  check: (files) => {
+    const index = files.find(({ path }) => path === INDEX)?.text ?? ''
+    const listed = new Set([...index.matchAll(/^\| \[.*?\]\((.*?)\)/gm)].map(([, link]) => link))
+    return pagesOf(files)
+      .filter(({ path }) => /^docs\/(?!README|decisions\/)/.test(path) && !listed.has(relative('docs', path)))
+      .filter((page) => !isForwarding(page))
+      .map(({ path }) => ({ rule: 'doc-index', path, line: 0, detail: `is missing from ${INDEX}` }))
+  },
+}

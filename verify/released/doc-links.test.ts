@@ -1,0 +1,31 @@
+// The messages, alert rules and units of a released version outlive an upgrade, so the pages and sections that they name must exist.
+
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { mentionsIn, whyBroken } from '../../tools/tidy-docs.ts'
+import { whyMissing } from './checkout.ts'
+import { RELEASES } from './releases.ts'
+
+const cwd = join(import.meta.dirname, '../..')
+const skip = process.env['CI'] !== 'true' && whyMissing()
+
+for (const { version, commit } of RELEASES) {
+  test(`the links that version ${version} prints lead to the manual`, { skip }, () => {
+    const args = ['grep', '-hI', 'docs/', commit, '--', 'src', 'console', 'ops', ':!*.test.*']
+    const lines = execFileSync('git', args, { cwd, encoding: 'utf8' })
+    // Users do not see the comments of TypeScript files.
+    const printed = mentionsIn(lines.replaceAll(/^\s*(\/\/|\/?\*).*/gm, ''))
+    const pages = globSync('docs/**/*.md', { cwd }).map((path) => ({
+      path,
+      text: readFileSync(join(cwd, path), 'utf8'),
+    }))
+    assert.ok(printed.length > 20)
+    assert.deepEqual(
+      printed.flatMap((link) => whyBroken(link, pages) ?? []),
+      [],
+    )
+  })
+}
