@@ -43,7 +43,7 @@ export async function followTutorial(context: Context): Promise<void> {
     check(showsOutput(start.output, cluster.output), `npm start printed:\n${cluster.output}`)
     const script = [
       'exec 2>&1; unset "${!CHRONIK_@}"',
-      `export LC_ALL=C CHRONIK_BOOTSTRAP=${addresses(kafka).join()} CHRONIK_CLUSTER_HTTP=${addresses(http).join()}`,
+      `export LC_ALL=C CHRONIK_CLUSTER_HTTP=${addresses(http).join()}`,
       ...steps.map(({ command }) => `${command}\nprintf '\\n%s%s\\n' '${NEXT_STEP}' $?`),
     ]
     const { stdout } = await run('bash', ['-o', 'pipefail', '-c', script.join('\n')], { cwd, timeoutMs: 300_000 })
