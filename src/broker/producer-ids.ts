@@ -1,7 +1,7 @@
 // Producer ids for this node's idempotent producers. The controller gives them in blocks (KIP-730), so that most requests
 // need nobody; what is left of a block at a restart is lost, which costs nothing.
 
-import type { ControllerCommands } from '../controller/commands.ts'
+import type { ControllerCommands } from '../controller/command-table.ts'
 import type { MetadataImage } from '../controller/metadata/metadata-image.ts'
 import { isBeforeLeap, producerIdFloor, USED_BELOW_MAX } from '../base/producer-id-leap.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'

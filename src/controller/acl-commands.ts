@@ -1,9 +1,7 @@
 // The commands that change access rules. Each may be about thousands of them, which are changed piece by piece.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import type { BoundLog } from '../env/bound-log.ts'
-import type { Timers } from '../env/env.ts'
-import type { CommandOutcome, Decision } from '../replicated-log/state-machine.ts'
+import * as json from '../protocol/json.ts'
 import {
   type AclBinding,
   type AclBindingFilter,
@@ -11,82 +9,99 @@ import {
   lengthProblem,
   ruleProblem,
 } from '../security/acl-binding.ts'
-import { type CommandResult, type DeleteAclsResult, DONE, failed } from './commands.ts'
-import { inPieces } from './in-pieces.ts'
+import {
+  type CommandContext,
+  type CommandHost,
+  type CommandResult,
+  commandResult,
+  type Decided,
+  defineCustomCommand,
+  DONE,
+  failed,
+  notDone,
+  RESULT_FIELDS,
+  submit,
+} from './commands.ts'
+import { defineBatchCommand } from './in-pieces.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
-import { notDone, refusals } from './refusals.ts'
 
-export interface AclCommandsOptions {
-  readonly timers: Pick<Timers, 'soon'>
-  /** chronik.acls.max */
-  readonly rulesMax: () => number
-  readonly bounds: Pick<BoundLog, 'refused'>
-  /** Decides at once; resolves when that is committed and applied. */
-  readonly submit: <Response>(
-    decide: (state: MetadataState) => Decision<MetadataRecord, Response>,
-  ) => Promise<CommandOutcome<Response>>
+const ACL_CODES = {
+  resourceType: json.integer,
+  patternType: json.integer,
+  operation: json.integer,
+  permission: json.integer,
+}
+const aclBinding: json.Type<AclBinding> = json.object({
+  ...ACL_CODES,
+  resourceName: json.string,
+  principal: json.string,
+  host: json.string,
+})
+const aclFilter: json.Type<AclBindingFilter> = json.object({
+  ...ACL_CODES,
+  resourceName: json.nullable(json.string),
+  principal: json.nullable(json.string),
+  host: json.nullable(json.string),
+})
+
+/** `rules` are the ACLs that the filter matched and that are deleted; none on an error. */
+const deleteAclsResult = json.object({ ...RESULT_FIELDS, rules: json.array(aclBinding) })
+type DeleteAclsResult = json.Infer<typeof deleteAclsResult>
+
+/** Adds or removes ACLs. One that is present, or absent, already is no error. */
+const setAcls = (isThere: boolean) =>
+  defineBatchCommand({
+    since: Level.ACCESS_RULES,
+    args: json.tuple(json.array(aclBinding)),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: (state, rules, context) => decide(state, rules, isThere, context),
+  })
+
+export const aclCommands = {
+  createAccessRules: setAcls(true),
+  deleteAccessRules: defineCustomCommand({
+    since: Level.ACCESS_RULES,
+    args: json.tuple(json.array(aclFilter)),
+    result: json.array(deleteAclsResult),
+    refuse: (error, [filters]) => filters.map(() => ({ ...error, rules: [] })),
+    run: (host, [filters]) => deleteMatching(host, filters),
+  }),
 }
 
-type Change = Extract<MetadataRecord, { type: 'accessRule' }>
-
-export class AclCommands {
-  readonly #options: AclCommandsOptions
-
-  constructor(options: AclCommandsOptions) {
-    this.#options = options
-  }
-
-  createAccessRules(rules: readonly AclBinding[]): Promise<CommandResult[]> {
-    return this.#change(rules, true)
-  }
-
-  async deleteAccessRules(filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
-    const found = await this.#options.submit(({ accessRules }) => ({
-      changes: [],
-      response: filters.map((filter) => (filterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [])),
-    }))
-    if (found.kind !== 'done') return refusals.deleteAccessRules(notDone(found), filters)
-    const all = found.response.flat()
-    const results = await this.#change(all, false)
-    let from = 0
-    return filters.map((filter, i) => {
-      const rules = found.response[i] ?? []
-      const own = results.slice(from, (from += rules.length))
-      const problem = filterProblem(filter)
-      if (problem !== undefined) return { ...failed('INVALID_REQUEST', `${problem}.`), rules: [] }
-      const refused = own.find(({ errorCode }) => errorCode !== DONE.errorCode)
-      return refused === undefined ? { ...DONE, rules } : { ...refused, rules: [] }
-    })
-  }
-
-  /** What is so already is done. */
-  async #change(rules: readonly AclBinding[], isThere: boolean): Promise<CommandResult[]> {
-    if (rules.length === 0) return []
-    return inPieces(this.#options.timers, rules, {
-      weightOf: () => 1,
-      refuse: refusals.createAccessRules,
-      decide: async (some) => {
-        const outcome = await this.#options.submit((state) => decide(state, some, isThere, this.#options))
-        return outcome.kind === 'done' ? outcome.response : refusals.createAccessRules(notDone(outcome), some)
-      },
-    })
-  }
+async function deleteMatching(host: CommandHost, filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
+  const found = await submit(host, ({ accessRules }) => ({
+    changes: [],
+    response: filters.map((filter) => (filterProblem(filter) === undefined ? [...accessRules.matching(filter)] : [])),
+  }))
+  if (found.kind !== 'done') return filters.map(() => ({ ...notDone(found), rules: [] }))
+  const all = found.response.flat()
+  const results = all.length === 0 ? [] : await setAcls(false).run(host, [all])
+  let from = 0
+  return filters.map((filter, i) => {
+    const rules = found.response[i] ?? []
+    const own = results.slice(from, (from += rules.length))
+    const problem = filterProblem(filter)
+    if (problem !== undefined) return { ...failed('INVALID_REQUEST', `${problem}.`), rules: [] }
+    const refused = own.find(({ errorCode }) => errorCode !== DONE.errorCode)
+    return refused === undefined ? { ...DONE, rules } : { ...refused, rules: [] }
+  })
 }
 
 function decide(
   state: MetadataState,
   rules: readonly AclBinding[],
   isThere: boolean,
-  { rulesMax, bounds }: Pick<AclCommandsOptions, 'rulesMax' | 'bounds'>,
-): Decision<MetadataRecord, CommandResult[]> {
+  { broker, bounds }: CommandContext,
+): Decided<CommandResult[]> {
   if (levelOf(state) < Level.ACCESS_RULES) {
     const text = `The cluster cannot store ACLs before ${LEVEL_FEATURE} is ${Level.ACCESS_RULES}: run "chronik cluster upgrade".`
     return { changes: [], response: rules.map(() => failed('UNSUPPORTED_VERSION', text)) }
   }
-  const changes: Change[] = []
-  const max = rulesMax()
+  const changes: MetadataRecord[] = []
+  const max = broker['chronik.acls.max']
   let after = state.accessRules
   const response = rules.map((rule) => {
     const problem = isThere ? (ruleProblem(rule) ?? lengthProblem(rule)) : undefined

@@ -2,6 +2,7 @@
 // run are part of the metadata). Rules after Kafka's ConfigurationControlManager.
 
 import { allBrokerConfigs, type BrokerConfigs } from '../base/config/broker-configs.ts'
+import { describeTopicConfigs } from '../base/config/resolve.ts'
 import { topicConfigs } from '../base/config/topic-configs.ts'
 import {
   definitionOf,
@@ -11,25 +12,72 @@ import {
   validateTopicConfigs,
 } from '../base/config/validate.ts'
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
+import { Level } from '../base/format-level.ts'
 import { isLinked, isLocalConfig, linkedTopicMessage } from '../base/topic-link.ts'
+import * as json from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import {
-  type AlterConfigsResource,
-  type AlterConfigsResult,
   type CommandResult,
   ConfigOperation,
   DONE,
   failed,
-  type IncrementalAlterConfigsResource,
   ResourceType,
+  RESULT_FIELDS,
+  validateOnlyOption,
 } from './commands.ts'
+import { configText } from './create-topics.ts'
 import { deadLetterNameProblem, groupCountRefusal, groupResourceRefusal } from './group-config-rules.ts'
+import { type BatchContext, defineBatchCommand } from './in-pieces.ts'
 import { fixedConfigProblem } from './internal-topics.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { restoringProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
-import { tieringProblem, type TieringRules } from './tiering-rules.ts'
+import { tieringProblem } from './tiering-rules.ts'
+
+/** Types other than those of `ResourceType` are answered with INVALID_REQUEST. */
+const RESOURCE_FIELDS = { resourceType: json.integer, resourceName: json.string }
+
+/** `configs` is the whole new set: a config that is missing falls back to its default. */
+const alterConfigsResource = json.object({ ...RESOURCE_FIELDS, configs: json.array(configText) })
+type AlterConfigsResource = json.Infer<typeof alterConfigsResource>
+
+const incrementalResource = json.object({
+  ...RESOURCE_FIELDS,
+  /** Operations other than those of `ConfigOperation` are answered with INVALID_REQUEST. */
+  configs: json.array(
+    json.object({ name: json.string, configOperation: json.integer, value: json.nullable(json.string) }),
+  ),
+})
+type IncrementalAlterConfigsResource = json.Infer<typeof incrementalResource>
+
+const alterConfigsResult = json.object({ ...RESULT_FIELDS, ...RESOURCE_FIELDS })
+export type AlterConfigsResult = json.Infer<typeof alterConfigsResult>
+
+const BY_RESOURCE = {
+  since: Level.FIRST,
+  result: alterConfigsResult,
+  refuse: (error: CommandResult, { resourceType, resourceName }: NamedResource) => ({
+    ...error,
+    resourceType,
+    resourceName,
+  }),
+  weightOf: ({ configs }: NamedResource) => 1 + configs.length,
+  keyOf: resourceKey,
+}
+
+export const configCommands = {
+  alterConfigs: defineBatchCommand({
+    ...BY_RESOURCE,
+    args: json.tuple(json.array(alterConfigsResource), validateOnlyOption),
+    decide: decideAlterConfigs,
+  }),
+  incrementalAlterConfigs: defineBatchCommand({
+    ...BY_RESOURCE,
+    args: json.tuple(json.array(incrementalResource), validateOnlyOption),
+    decide: decideIncrementalAlterConfigs,
+  }),
+}
 
 /** Something that has configs. */
 interface Resource {
@@ -46,23 +94,12 @@ interface Resource {
 
 type Wanted = ReadonlyMap<string, string | null>
 
-/** What is the same for all resources of a request. */
-interface Asked {
-  /** By `resourceKey`: what the request names more than once, perhaps in another piece of it. */
-  readonly twice: ReadonlySet<string>
-  /** The defaults in force, i.e. with the broker's own configs taken into account. */
-  readonly topicDefaults: (name: string) => string | undefined
-  readonly tiering: TieringRules
-  /** The controller's own, which bound group configs. */
-  readonly broker: BrokerConfigs
-}
-
 export function decideAlterConfigs(
   state: MetadataState,
   resources: readonly AlterConfigsResource[],
-  asked: Omit<Asked, 'topicDefaults'>,
+  context: BatchContext,
 ): Decision<MetadataRecord, AlterConfigsResult[]> {
-  return decideEach(state, resources, { ...asked, topicDefaults: () => undefined }, (resource, { current }) => {
+  return decideEach(state, resources, context, (resource, { current }) => {
     const wanted = new Map<string, string | null>()
     for (const name of current.keys()) wanted.set(name, null)
     for (const { name, value } of resource.configs) {
@@ -73,12 +110,12 @@ export function decideAlterConfigs(
   })
 }
 
-export function decideIncrementalAlterConfigs(
+function decideIncrementalAlterConfigs(
   state: MetadataState,
   resources: readonly IncrementalAlterConfigsResource[],
-  asked: Asked,
+  context: BatchContext,
 ): Decision<MetadataRecord, AlterConfigsResult[]> {
-  return decideEach(state, resources, asked, (resource, target) => {
+  return decideEach(state, resources, context, (resource, target) => {
     const wanted = new Map<string, string | null>()
     for (const change of resource.configs) {
       const result = changed(target, change)
@@ -121,19 +158,19 @@ interface NamedResource {
 function decideEach<R extends NamedResource>(
   state: MetadataState,
   resources: readonly R[],
-  asked: Asked,
+  context: BatchContext,
   wantedOf: (resource: R, target: Resource) => Wanted | CommandResult,
 ): Decision<MetadataRecord, AlterConfigsResult[]> {
   const changes: MetadataRecord[] = []
   let configuredGroups = state.groupConfigs.size
   const decideOne = (resource: R): CommandResult => {
     const { configs } = resource
-    if (asked.twice.has(resourceKey(resource)))
+    if (context.twice.has(resourceKey(resource)))
       return failed('INVALID_REQUEST', 'The request names this resource twice.')
     if (new Set(configs.map(({ name }) => name)).size !== configs.length) {
       return failed('INVALID_REQUEST', 'The request names a config of this resource twice.')
     }
-    const target = resourceOf(state, resource, asked)
+    const target = resourceOf(state, resource, context)
     if ('errorCode' in target) return target
     const wanted = wantedOf(resource, target)
     if ('errorCode' in wanted) return wanted
@@ -141,7 +178,7 @@ function decideEach<R extends NamedResource>(
     if (error !== undefined) return error
     const isFirst = target.current.size === 0 && [...wanted.values()].some((value) => value !== null)
     if (resource.resourceType === ResourceType.group && isFirst) {
-      const refusal = groupCountRefusal(configuredGroups, asked.broker)
+      const refusal = groupCountRefusal(configuredGroups, context.broker)
       if (refusal !== undefined) return refusal
       configuredGroups++
     }
@@ -158,11 +195,9 @@ function decideEach<R extends NamedResource>(
   return { changes, response }
 }
 
-/** Tells resources of a request apart. */
-export const resourceKey = ({
-  resourceType,
-  resourceName,
-}: Pick<NamedResource, 'resourceType' | 'resourceName'>): string => `${resourceType} ${resourceName}`
+function resourceKey({ resourceType, resourceName }: NamedResource): string {
+  return `${resourceType} ${resourceName}`
+}
 
 /**
  * Only what changes is validated: what was honoured when it was set stays, and to delete what is not set is no error, even under a
@@ -183,7 +218,7 @@ function checkWanted(target: Resource, wanted: Wanted): CommandResult | undefine
 function resourceOf(
   state: MetadataState,
   { resourceType, resourceName }: NamedResource,
-  { topicDefaults, tiering, broker }: Asked,
+  { initial, tiering, broker }: BatchContext,
 ): Resource | CommandResult {
   if (resourceType === ResourceType.group) {
     return groupResourceRefusal(state, resourceName) ?? groupResource(state, resourceName, broker)
@@ -195,7 +230,8 @@ function resourceOf(
     }
     return {
       current: topic.configs,
-      defaultOf: topicDefaults,
+      // The defaults from before the request, which may change them itself.
+      defaultOf: (name) => describeTopicConfigs(initial.brokerLayers, [name])[0]?.value ?? undefined,
       isList: (name) => definitionOf(topicConfigs, name)?.type === 'list',
       lockedBecause: (name) =>
         isLinked(state.links.get(topic.id)) && !isLocalConfig(name)

@@ -7,8 +7,7 @@ import { LINK_REPORTS_MAX, REPORT_LENGTH_MAX } from '../base/link-report.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
-import { decideAlterLinks } from './alter-links.ts'
-import type { LinkChange } from './commands.ts'
+import { decideAlterLinks, type LinkChange } from './alter-links.ts'
 import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
 
 function controllerAt(level: number) {

@@ -18,30 +18,68 @@ import {
   type TopicLink,
 } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { LinkAction } from '../protocol/messages/link.ts'
+import * as json from '../protocol/json.ts'
+import { LinkAction, linkChange } from '../protocol/messages/link.ts'
+import type { Out, TypeNode } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { decideAlterConfigs } from './alter-configs.ts'
-import { type CommandResult, DONE, failed, type LinkChange, ResourceType } from './commands.ts'
-import { decideCreateTopics, type DecisionContext } from './create-topics.ts'
+import { type CommandResult, commandResult, DONE, failed, ResourceType } from './commands.ts'
+import { decideCreateTopics } from './create-topics.ts'
 import { decideCreatePartitions } from './delete-topics.ts'
+import { type BatchContext, defineBatchCommand, weightOfPartitions } from './in-pieces.ts'
 import { internalTopicSpec } from './internal-topics.ts'
 import { levelOf, type TopicImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { inLinkRecords } from './records/topic-link.ts'
 
-type Context = DecisionContext & { readonly nowMs: number }
+/** A node of an earlier version forwards no `report`. */
+export type LinkChange = Omit<Out<typeof linkChange>, 'report'> & Partial<Pick<Out<typeof linkChange>, 'report'>>
 type Decided = Decision<MetadataRecord, CommandResult>
 
 const CLUSTER_ID_LENGTH_MAX = 255
 const SELECTION_LENGTH_MAX = 255
-const NONE_TWICE: ReadonlySet<string> = new Set()
 const UNCHANGED: Decided = { changes: [], response: DONE }
+
+export const linkCommands = {
+  /** FENCED_STATE_EPOCH: the topic is deleted, promoted, or has another generation. */
+  alterLinks: defineBatchCommand({
+    since: Level.LINK,
+    args: json.tuple(json.array(jsonTypeOf(linkChange) as json.Type<LinkChange>)),
+    result: commandResult,
+    refuse: (error) => error,
+    weightOf: ({ partitionCount, partitions, configs }) =>
+      weightOfPartitions(partitionCount + partitions.length) + configs.length,
+    decide: decideAlterLinks,
+  }),
+}
+
+/** A change is forwarded as the protocol decoded it. A nullable tagged field may be unknown to the sender's version. */
+function jsonTypeOf(node: TypeNode): json.Type {
+  switch (node.kind) {
+    case 'struct': {
+      const fields = node.fields.map(({ name, type, options }) => {
+        const mayBeAbsent = options.tag !== undefined && type.kind === 'nullable'
+        return [name, mayBeAbsent ? json.optional(jsonTypeOf(type)) : jsonTypeOf(type)] as const
+      })
+      return json.object(Object.fromEntries(fields))
+    }
+    case 'array':
+      return json.array(jsonTypeOf(node.element))
+    case 'nullable':
+      return json.nullable(jsonTypeOf(node.inner))
+    case 'string':
+    case 'uuid':
+      return json.string
+    default:
+      return node.kind === 'bool' ? json.boolean : json.number
+  }
+}
 
 export function decideAlterLinks(
   state: MetadataState,
   asked: readonly LinkChange[],
-  context: Context,
+  context: BatchContext,
 ): Decision<MetadataRecord, CommandResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
@@ -55,7 +93,7 @@ export function decideAlterLinks(
   return { changes, response }
 }
 
-function decideOne(state: MetadataState, change: LinkChange, context: Context): Decided {
+function decideOne(state: MetadataState, change: LinkChange, context: BatchContext): Decided {
   if (levelOf(state) < Level.LINK) {
     return refused(
       'UNSUPPORTED_VERSION',
@@ -99,7 +137,7 @@ function decideOne(state: MetadataState, change: LinkChange, context: Context): 
   return stored(topicId, { ...link, sequence, reportedAtMs, leaseMs, caughtUpAtMs }, partitions)
 }
 
-function create(state: MetadataState, change: LinkChange, context: Context): Decided {
+function create(state: MetadataState, change: LinkChange, context: BatchContext): Decided {
   const { name, replicationFactor, configs, sourceClusterId, sourceTopicId } = change
   if (internalTopicSpec(name) !== undefined) {
     return refused('INVALID_TOPIC_EXCEPTION', `Topic '${name}' is internal and can't be linked.`)
@@ -111,7 +149,7 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
     return refused('INVALID_REQUEST', "The source's cluster id is too long, or is this cluster's.")
   }
   const topic = { name, numPartitions: change.partitionCount, replicationFactor, assignments: [], configs }
-  const created = decideCreateTopics(state, [topic], NONE_TWICE, context)
+  const created = decideCreateTopics(state, [topic], context)
   const response = created.response[0]!
   if (response.errorCode !== ErrorCode.NONE) return { changes: [], response }
   const { changes } = stored(response.topicId, {
@@ -129,7 +167,7 @@ function create(state: MetadataState, change: LinkChange, context: Context): Dec
 }
 
 /** Also removes the reports of this source's link processes that have ended, and the oldest one if there are too many. */
-function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: Context): Decided {
+function reportProblems(state: MetadataState, change: LinkChange, { nowMs }: BatchContext): Decided {
   const { sourceClusterId, leaseMs, report = null } = change
   if (levelOf(state) < Level.LINK_REPORTS) {
     return refused('INVALID_REQUEST', `A link's report needs ${LEVEL_FEATURE} ${Level.LINK_REPORTS}.`)
@@ -160,20 +198,20 @@ function update(
   state: MetadataState,
   { id, name, ...topic }: TopicImage,
   change: LinkChange,
-  context: Context,
+  context: BatchContext,
 ): Decided {
   // The ordinary rules apply, except the one that a linked topic can't be changed.
   const unlinked = { ...state, links: state.links.without(id) }
   const count = change.partitionCount
   const growth = count > topic.partitions.length ? [{ name, count, assignments: null }] : []
-  const grown = decideCreatePartitions(unlinked, growth, NONE_TWICE, context)
+  const grown = decideCreatePartitions(unlinked, growth, context)
   const current = Array.from(topic.configs, ([key, value]) => ({ name: key, value }))
   const configs = [
     ...current.filter((config) => isLocalConfig(config.name)),
     ...change.configs.filter((config) => !isLocalConfig(config.name)),
   ]
   const resource = { resourceType: ResourceType.topic, resourceName: name, configs }
-  const altered = decideAlterConfigs(unlinked, [resource], { ...context, twice: NONE_TWICE })
+  const altered = decideAlterConfigs(unlinked, [resource], context)
   const results = [...grown.response, ...altered.response]
   return {
     changes: [...grown.changes, ...altered.changes],

@@ -1,20 +1,43 @@
 // Quotas of clients are set and removed (KIP-546), as Kafka's ClientQuotaControlManager decides it.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import * as json from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { quotaEntityKey, quotaEntityProblem, quotaValueProblem } from '../security/client-quota.ts'
-import { type CommandResult, DONE, failed, type QuotaAlteration } from './commands.ts'
+import { type CommandResult, commandResult, DONE, failed, validateOnlyOption } from './commands.ts'
+import { type BatchContext, defineBatchCommand } from './in-pieces.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { inQuotaRecord } from './records/client-quota.ts'
 
-export function decideAlterQuotas(
+/** The changes to the quotas of one user, client id or address. */
+const quotaAlteration = json.object({
+  entity: json.record(json.nullable(json.string)),
+  /** A client may give NaN or Infinity as the value, which becomes null when the command is forwarded. */
+  changes: json.array(json.object({ name: json.string, value: json.nullable(json.number), remove: json.boolean })),
+})
+export type QuotaAlteration = json.Infer<typeof quotaAlteration>
+
+export const quotaCommands = {
+  /** Each alteration is atomic. */
+  alterClientQuotas: defineBatchCommand({
+    since: Level.QUOTAS,
+    args: json.tuple(json.array(quotaAlteration), validateOnlyOption),
+    result: commandResult,
+    refuse: (error) => error,
+    keyOf: ({ entity }) => quotaEntityKey(entity),
+    decide: decideAlterQuotas,
+  }),
+}
+
+function decideAlterQuotas(
   state: MetadataState,
   alterations: readonly QuotaAlteration[],
-  { twice, quotasMax }: { readonly twice: ReadonlySet<string>; readonly quotasMax: number },
+  { twice, broker }: BatchContext,
 ): Decision<MetadataRecord, CommandResult[]> {
   const records: MetadataRecord[] = []
+  const quotasMax = broker['chronik.quotas.max']
   let count = state.clientQuotas.size
   const response = alterations.map((alteration): CommandResult => {
     const { entity, changes } = alteration
@@ -26,7 +49,7 @@ export function decideAlterQuotas(
     const before = state.clientQuotas.get(key)?.values ?? new Map<string, number>()
     const after = new Map(before)
     for (const { name, value, remove } of changes) {
-      if (remove) after.delete(name)
+      if (remove || value === null) after.delete(name)
       else after.set(name, value)
     }
     const isSame = after.size === before.size && [...after].every(([name, value]) => before.get(name) === value)
@@ -51,7 +74,7 @@ function problemOf({ entity, changes }: QuotaAlteration): string | undefined {
   for (const { name, value, remove } of changes) {
     if (names.has(name)) return `The request changes ${name} twice`
     names.add(name)
-    const refusal = remove ? undefined : quotaValueProblem(entity, name, value)
+    const refusal = remove ? undefined : quotaValueProblem(entity, name, value ?? Number.NaN)
     if (refusal !== undefined) return refusal
   }
   return undefined

@@ -2,6 +2,7 @@
 // mechanisms.
 
 import { Level } from '../base/format-level.ts'
+import * as json from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type DelegationToken, isSamePrincipal } from '../security/delegation-token.ts'
 import {
@@ -11,44 +12,61 @@ import {
   type ScramMechanism,
   scramMechanismOf,
 } from '../security/sasl/scram-credential.ts'
-import {
-  type AlterUserResult,
-  type CommandResult,
-  type CredentialText,
-  DONE,
-  failed,
-  type UserChange,
-} from './commands.ts'
+import { type CommandContext, type CommandResult, defineCommand, DONE, failed, RESULT_FIELDS } from './commands.ts'
 import { levelOf, type UserImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import type { MetadataState } from './metadata/metadata-state.ts'
 import { goneRecords } from './token-commands.ts'
 import { inRecord } from './records/user.ts'
 
-export const SEED_BYTES = 32
+const SEED_BYTES = 32
 
 /** Of a name and of a salt, so that users stay small. */
 const LENGTH_MAX = 1000
 
-interface AlterUsersOptions {
-  readonly firstOnly: boolean
-  readonly usersMax: number
-  /** Secret, and random. */
-  readonly seed: () => Uint8Array
+/** A credential with its bytes in base64. */
+const credentialJson = json.object({
+  iterations: json.integer,
+  salt: json.string,
+  storedKey: json.string,
+  serverKey: json.string,
+})
+type CredentialText = json.Infer<typeof credentialJson>
+
+const userChange = json.object({
+  user: json.string,
+  /** As the protocol numbers it; others are answered with UNSUPPORTED_SASL_MECHANISM. */
+  mechanism: json.integer,
+  /** Null deletes the credential. */
+  credential: json.nullable(credentialJson),
+})
+export type UserChange = json.Infer<typeof userChange>
+
+export const userCommands = {
+  /** Atomic for each user, with one result for each. With `firstOnly`, it succeeds without a change if the cluster has had users. */
+  alterUsers: defineCommand({
+    since: Level.USERS,
+    args: json.tuple(json.array(userChange), json.optional(json.object({ firstOnly: json.optional(json.boolean) }))),
+    result: json.array(json.object({ ...RESULT_FIELDS, user: json.string })),
+    refuse: (error, [changes]) => usersOf(changes).map((user) => ({ ...error, user })),
+    decide: (state, [changes, { firstOnly } = {}], context) =>
+      firstOnly && hasHadUsers(state)
+        ? { changes: [], response: usersOf(changes).map((user) => ({ ...DONE, user })) }
+        : decideAlterUsers(state, changes, context),
+  }),
 }
+
+const usersOf = (changes: readonly UserChange[]): string[] => [...new Set(changes.map(({ user }) => user))]
 
 /** The decoy seed is written with the first user and never removed, so it outlives every user, in the log and in snapshots. */
 export const hasHadUsers = ({ decoySeed }: Pick<MetadataState, 'decoySeed'>): boolean => decoySeed !== undefined
 
-export function decideAlterUsers(
+function decideAlterUsers(
   state: MetadataState,
   changes: readonly UserChange[],
-  { firstOnly, usersMax, seed }: AlterUsersOptions,
-): Decision<MetadataRecord, AlterUserResult[]> {
-  const names = [...new Set(changes.map(({ user }) => user))]
-  if (firstOnly && hasHadUsers(state)) {
-    return { changes: [], response: names.map((user) => ({ ...DONE, user })) }
-  }
+  { broker, randomBytes }: CommandContext,
+): Decision<MetadataRecord, (CommandResult & { readonly user: string })[]> {
+  const usersMax = broker['chronik.users.max']
   const records: MetadataRecord[] = []
   let count = state.users.size
   const decideOne = (user: string): CommandResult => {
@@ -67,9 +85,9 @@ export function decideAlterUsers(
     if (after.size === 0) records.push(...goneRecords(tokensOf(state, user)))
     return DONE
   }
-  const response = names.map((user) => ({ ...decideOne(user), user }))
+  const response = usersOf(changes).map((user) => ({ ...decideOne(user), user }))
   const isFirst = records.length > 0 && state.decoySeed === undefined
-  return { changes: isFirst ? [{ type: 'decoySeed', seed: seed() }, ...records] : records, response }
+  return { changes: isFirst ? [{ type: 'decoySeed', seed: randomBytes(SEED_BYTES) }, ...records] : records, response }
 }
 
 /** Whoever is removed must not go on by them. */

@@ -4,7 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LinkAction } from '../protocol/messages/link.ts'
 import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from './call-codec.ts'
-import { failed, type LinkChange } from './commands.ts'
+import { failed } from './commands.ts'
+import type { LinkChange } from './alter-links.ts'
 
 const CALL =
   '{"version":1,"name":"alterLinks","args":[[{"action":6,"name":"a","topicId":"t","generation":1,"sequence":2,' +
@@ -40,7 +41,7 @@ test('alterLinks keeps the bytes of level 14', () => {
     lagMs: 6,
     partitions: [partition],
   }
-  const call = { name: 'alterLinks' as const, args: [[change]] }
+  const call = { name: 'alterLinks', args: [[change]] } as const
   const answer = { result: [failed('FENCED_STATE_EPOCH', 'm')], offset: 17 }
   assert.equal(Buffer.from(encodeCall(call)).toString(), CALL)
   assert.deepEqual(decodeCall(Buffer.from(CALL)), call)

@@ -1,17 +1,15 @@
-// How a command travels to the node that leads the metadata log, and its answer back: versioned JSON. Commands are rare and
-// small, and their shapes are those of `ControllerCommands`.
+// How a command travels to the active controller, and its result back: versioned JSON. Commands are rare and small.
 
-import { Level } from '../base/format-level.ts'
-import type { ControllerCommands } from './commands.ts'
-
-export type CommandName = keyof ControllerCommands
+import * as json from '../protocol/json.ts'
+import { type ArgsOf, type CommandName, COMMANDS } from './command-table.ts'
 
 export interface CommandCall {
   readonly name: CommandName
-  readonly args: readonly unknown[]
+  readonly args: ArgsOf<CommandName>
 }
 
 export interface CommandAnswer {
+  /** Unchecked, because only the caller knows which command it belongs to. */
   readonly result: unknown
   /** The metadata log was applied up to here when it was answered: the change is below. */
   readonly offset: number
@@ -19,45 +17,17 @@ export interface CommandAnswer {
 
 const VERSION = 1
 
-/** Closed: what is not listed here can't be called from another node. Builds that know the level can be called so. */
-export const COMMAND_LEVELS: Readonly<Record<CommandName, number>> = {
-  createTopics: Level.FIRST,
-  autoCreateTopics: Level.FIRST,
-  deleteTopics: Level.FIRST,
-  createPartitions: Level.FIRST,
-  alterConfigs: Level.FIRST,
-  incrementalAlterConfigs: Level.FIRST,
-  allocateProducerIds: Level.FIRST,
-  changeMember: Level.MEMBERSHIP,
-  registerBroker: Level.FIRST,
-  setDraining: Level.FIRST,
-  catchUp: Level.FIRST,
-  updateFeatures: Level.SAID,
-  createAccessRules: Level.ACCESS_RULES,
-  deleteAccessRules: Level.ACCESS_RULES,
-  alterUsers: Level.USERS,
-  createToken: Level.DELEGATION_TOKENS,
-  changeToken: Level.DELEGATION_TOKENS,
-  dropExpiredTokens: Level.DELEGATION_TOKENS,
-  alterClientQuotas: Level.QUOTAS,
-  alterReassignments: Level.MEMBERSHIP,
-  reportConfigurations: Level.MEMBERSHIP,
-  changeTiers: Level.TIERS,
-  changeBucketLease: Level.BUCKET_LEASE,
-  alterLinks: Level.LINK,
-}
-
 export function encodeCall({ name, args }: CommandCall): Uint8Array {
   return encode({ version: VERSION, name, args })
 }
 
-/** Throws on what is not a call of this version. */
+const isCommandName = (name: unknown): name is CommandName => typeof name === 'string' && Object.hasOwn(COMMANDS, name)
+
+/** Throws unless it is a command of the table, with arguments of its types. */
 export function decodeCall(body: Uint8Array): CommandCall {
   const { name, args } = decode(body)
-  if (typeof name !== 'string' || !Object.hasOwn(COMMAND_LEVELS, name) || !Array.isArray(args)) {
-    throw new Error(`no command ${String(name)}`)
-  }
-  return { name: name as CommandName, args }
+  if (!isCommandName(name)) throw new Error(`no command ${String(name)}`)
+  return { name, args: json.check<ArgsOf<CommandName>>(COMMANDS[name].args, args, `${name} arguments`) }
 }
 
 export function encodeAnswer({ result, offset }: CommandAnswer): Uint8Array {

@@ -2,8 +2,9 @@
 
 import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import * as json from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed } from './commands.ts'
+import { type CommandResult, commandResult, defineCommand, DONE, failed } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
@@ -11,7 +12,18 @@ import type { MetadataRecord } from './metadata/metadata-records.ts'
 const IDS_MAX = 8
 const TOO_EARLY = `The bucket lease needs ${LEVEL_FEATURE} ${Level.BUCKET_LEASE}: run "chronik cluster upgrade".`
 
-export function decideBucketLease(
+export const bucketLeaseCommands = {
+  /** INVALID_UPDATE_VERSION: another lease is active than the one that it replaces. */
+  changeBucketLease: defineCommand({
+    since: Level.BUCKET_LEASE,
+    args: json.tuple(json.object({ replaces: json.nullable(json.string), generation: json.integer, id: json.string })),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: (state, [change]) => decideBucketLease(state, change),
+  }),
+}
+
+function decideBucketLease(
   state: Pick<MetadataImage, 'bucketLease' | 'features'>,
   { replaces, generation, id }: BucketLeaseChange,
 ): Decision<MetadataRecord, CommandResult> {

@@ -2,16 +2,52 @@
 // change that comes late, or twice, finds another one in force: it is refused, or is found done.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import type { TierState } from '../base/tier-state.ts'
+import type { TierChange, TierState } from '../base/tier-state.ts'
+import * as json from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed, type SeenTierChange } from './commands.ts'
+import { type CommandResult, commandResult, DONE, failed } from './commands.ts'
+import { defineBatchCommand } from './in-pieces.ts'
 import { levelOf } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { inTierRecord, partitionOfLog } from './records/tier.ts'
 import { isTiered } from './tiering-rules.ts'
 
-export function decideChangeTiers(
+/** A change that may come late, or twice. */
+export interface SeenTierChange extends TierChange {
+  /** What `MetadataImage.formerManifests` had when it was first asked for; absent: it is not compared. */
+  readonly former?: string | null | undefined
+}
+
+const seenTierChange: json.Type<SeenTierChange> = json.object({
+  log: json.logId,
+  epoch: json.leaderEpoch,
+  before: json.nullable(json.string),
+  to: json.nullable(
+    json.object({
+      manifest: json.string,
+      start: json.offset,
+      end: json.object({ epoch: json.leaderEpoch, offset: json.offset }),
+      segments: json.integer,
+      bytes: json.integer,
+      endedAt: json.optional(json.offset),
+    }),
+  ),
+  former: json.optional(json.nullable(json.string)),
+})
+
+export const tierCommands = {
+  /** A change that is done already is no error. An error that is not `isUndecided` is final, and the caller must read the state again. */
+  changeTiers: defineBatchCommand({
+    since: Level.TIERS,
+    args: json.tuple(json.array(seenTierChange)),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: decideChangeTiers,
+  }),
+}
+
+function decideChangeTiers(
   state: MetadataState,
   changes: readonly SeenTierChange[],
 ): Decision<MetadataRecord, CommandResult[]> {

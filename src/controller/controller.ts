@@ -2,9 +2,7 @@
 // the metadata log, so that answers about metadata are local; commands are decided where its leader is.
 
 import type { NodeId } from '../base/brand.ts'
-import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import { eraOf } from '../base/era.ts'
-import { firstProducerId } from '../base/producer-id-leap.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
 import { type ConfigLayers, type ConfigTexts, resolveBrokerConfigs } from '../base/config/resolve.ts'
@@ -17,51 +15,20 @@ import type { Voter } from '../base/voter.ts'
 import type { SnapshotInterval } from '../replicated-log/applied-snapshots.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { ReplicatedStateMachine } from '../replicated-log/state-machine.ts'
-import type { AclBinding, AclBindingFilter } from '../security/acl-binding.ts'
-import { AclCommands } from './acl-commands.ts'
-import { decideAlterUsers, SEED_BYTES } from './alter-users.ts'
-import { decideBucketLease } from './change-bucket-lease.ts'
-import {
-  type AlterConfigsResource,
-  type AlterConfigsResult,
-  type AlterUserResult,
-  type ChangeToken,
-  type CommandResult,
-  type CreatePartitions,
-  type CreatePartitionsResult,
-  type CreateToken,
-  type CreateTopic,
-  type CreateTopicResult,
-  type DeleteAclsResult,
-  type DeleteTopicResult,
-  DONE,
-  failed,
-  type IncrementalAlterConfigsResource,
-  type LinkChange,
-  type ProducerIdBlock,
-  type SeenTierChange,
-  type TokenResult,
-  type QuotaAlteration,
-  type TopicKey,
-  type UserChange,
-} from './commands.ts'
+import { CommandForwarder, type ControllerLink } from './command-forwarder.ts'
+import { CommandMethods, COMMANDS, type RunCommand } from './command-table.ts'
+import type { CommandContext } from './commands.ts'
 import { firstRecords, foundersLevel } from './forming.ts'
-import { type BuildOf, decideUpdateFeatures, type FeatureUpdate } from './levels.ts'
+import type { BuildOf } from './levels.ts'
 import { ConfigsInForce } from './metadata/effective-configs.ts'
-import { decideMemberChange, type MemberChange, type MemberResult } from './members/member-commands.ts'
 import { changeBetween, changeOf } from './metadata/metadata-change.ts'
-import type { BrokerImage, MetadataChange, MetadataImage, TopicImage } from './metadata/metadata-image.ts'
+import type { MetadataChange, MetadataImage, TopicImage } from './metadata/metadata-image.ts'
 import { decodeMetadataRecord, encodeMetadataRecord, type MetadataRecord } from './metadata/metadata-records.ts'
 import { decodeMetadataSnapshot, encodeMetadataSnapshot } from './metadata/metadata-snapshot.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from './metadata/metadata-state.ts'
 import type { MetadataView } from './metadata/metadata-view.ts'
-import type { ConfigurationReport, ReassignOptions, ReassignPartition } from './reassignment/commands.ts'
 import { ReassignmentDriver } from './reassignment/driver.ts'
 import { placementNodes } from './placement.ts'
-import { notDone, refusals } from './refusals.ts'
-import { decideRegistration } from './register-broker.ts'
-import { TokenCommands } from './token-commands.ts'
-import { type CommandContext, TopicCommands } from './topic-commands.ts'
 
 export interface ControllerOptions {
   readonly log: ReplicatedLog
@@ -84,16 +51,10 @@ export interface ControllerOptions {
   readonly buildOf?: BuildOf
 }
 
-interface ValidateOnly {
-  readonly validateOnly?: boolean
-}
-
 /** After a first append that was refused. */
 const FORM_RETRY_MS = 1_000
-/** Ids that one block holds, as in Kafka's ProducerIdsBlock. */
-const PRODUCER_ID_BLOCK = 1000
-const PRODUCER_IDS_PER_ERA = 1_000_000_000_000
-export class Controller implements MetadataView {
+
+export class Controller extends CommandMethods implements MetadataView {
   readonly #nodeId: NodeId
   readonly #env: ControllerOptions['env']
   readonly #log: ReplicatedLog
@@ -103,10 +64,9 @@ export class Controller implements MetadataView {
   readonly knownLevels: LevelRange
   readonly #buildOf: BuildOf
   readonly #machine: ReplicatedStateMachine<MetadataState, MetadataRecord>
-  readonly #topicCommands: TopicCommands
-  readonly #accessCommands: AclCommands
-  readonly #tokenCommands: TokenCommands
   readonly #reassignments: ReassignmentDriver
+  /** Runs a command on this node, until `connect` replaces it. */
+  #run: RunCommand
   #listeners: readonly ((change: MetadataChange) => void)[] = []
   #onReady: (() => void) | undefined
   #stopObserving: (() => void) | undefined
@@ -122,6 +82,7 @@ export class Controller implements MetadataView {
     levels = KNOWN_LEVELS,
     buildOf = () => ({ levels, version: VERSION }),
   }: ControllerOptions) {
+    super((name, args) => this.#run(name, args))
     this.#isUp = isUp
     this.knownLevels = levels
     this.#buildOf = buildOf
@@ -130,24 +91,6 @@ export class Controller implements MetadataView {
     this.#bounds = new BoundLog(env)
     this.#log = log
     this.#configs = new ConfigsInForce(nodeId, staticConfigs, () => this.image)
-    this.#topicCommands = new TopicCommands({
-      timers: env.timers,
-      submit: (decide) => this.#machine.submit(decide),
-      contextOf: (state) => this.#context(state),
-      brokerLayersOf: (state) => this.#configs.layersIn(state),
-    })
-    this.#accessCommands = new AclCommands({
-      rulesMax: () => this.brokerConfigs()['chronik.acls.max'],
-      bounds: this.#bounds,
-      timers: env.timers,
-      submit: (decide) => this.#machine.submit(decide),
-    })
-    this.#tokenCommands = new TokenCommands({
-      configs: () => this.brokerConfigs(),
-      newId: () => newUuid(env.random),
-      bounds: this.#bounds,
-      submit: (decide) => this.#machine.submit(decide),
-    })
     this.#machine = new ReplicatedStateMachine<MetadataState, MetadataRecord>({
       log,
       env,
@@ -170,6 +113,12 @@ export class Controller implements MetadataView {
         this.#checkReady()
       },
     })
+    const host = {
+      machine: this.#machine,
+      timers: env.timers,
+      contextOf: (state: MetadataState) => this.#context(state),
+    }
+    this.#run = (name, args) => COMMANDS[name].run(host, args)
     this.#reassignments = new ReassignmentDriver({
       env,
       nodeId,
@@ -197,6 +146,18 @@ export class Controller implements MetadataView {
     controller.#checkReady()
     await ready
     return controller
+  }
+
+  /** Joins the other nodes of a cluster: from now on, commands run on the active controller. Call it once. */
+  connect(link: ControllerLink): void {
+    const forwarder = new CommandForwarder({
+      controller: this,
+      runLocally: this.#run,
+      nodeId: this.#nodeId,
+      env: this.#env,
+      link,
+    })
+    this.#run = (name, args) => forwarder.run(name, args)
   }
 
   #checkReady(): void {
@@ -268,159 +229,15 @@ export class Controller implements MetadataView {
     return this.#configs.broker()
   }
 
-  createTopics(
-    topics: readonly CreateTopic[],
-    { validateOnly = false }: ValidateOnly = {},
-  ): Promise<CreateTopicResult[]> {
-    return this.#topicCommands.createTopics(topics, validateOnly)
-  }
-
-  autoCreateTopics(names: readonly string[]): Promise<CreateTopicResult[]> {
-    return this.#topicCommands.autoCreateTopics(names)
-  }
-
-  deleteTopics(topics: readonly TopicKey[]): Promise<DeleteTopicResult[]> {
-    return this.#topicCommands.deleteTopics(topics)
-  }
-
-  createPartitions(
-    topics: readonly CreatePartitions[],
-    { validateOnly = false }: ValidateOnly = {},
-  ): Promise<CreatePartitionsResult[]> {
-    return this.#topicCommands.createPartitions(topics, validateOnly)
-  }
-
-  alterConfigs(
-    resources: readonly AlterConfigsResource[],
-    { validateOnly = false }: ValidateOnly = {},
-  ): Promise<AlterConfigsResult[]> {
-    return this.#topicCommands.alterConfigs(resources, validateOnly)
-  }
-
-  incrementalAlterConfigs(
-    resources: readonly IncrementalAlterConfigsResource[],
-    { validateOnly = false }: ValidateOnly = {},
-  ): Promise<AlterConfigsResult[]> {
-    return this.#topicCommands.incrementalAlterConfigs(resources, validateOnly)
-  }
-
-  alterClientQuotas(
-    alterations: readonly QuotaAlteration[],
-    { validateOnly = false }: ValidateOnly = {},
-  ): Promise<CommandResult[]> {
-    return this.#topicCommands.alterClientQuotas(alterations, validateOnly)
-  }
-
-  alterReassignments(asked: readonly ReassignPartition[], options: ReassignOptions = {}): Promise<CommandResult[]> {
-    return this.#topicCommands.alterReassignments(asked, options)
-  }
-
-  reportConfigurations(reports: readonly ConfigurationReport[]): Promise<CommandResult[]> {
-    return this.#topicCommands.reportConfigurations(reports)
-  }
-
-  changeTiers(changes: readonly SeenTierChange[]): Promise<CommandResult[]> {
-    return this.#topicCommands.changeTiers(changes)
-  }
-
-  alterLinks(changes: readonly LinkChange[]): Promise<CommandResult[]> {
-    return this.#topicCommands.alterLinks(changes)
-  }
-
-  async changeBucketLease(change: BucketLeaseChange): Promise<CommandResult> {
-    const outcome = await this.#machine.submit((state) => decideBucketLease(state, change))
-    return outcome.kind === 'done' ? outcome.response : notDone(outcome)
-  }
-
-  createAccessRules(rules: readonly AclBinding[]): Promise<CommandResult[]> {
-    return this.#accessCommands.createAccessRules(rules)
-  }
-
-  deleteAccessRules(filters: readonly AclBindingFilter[]): Promise<DeleteAclsResult[]> {
-    return this.#accessCommands.deleteAccessRules(filters)
-  }
-
-  createToken(asked: CreateToken): Promise<TokenResult> {
-    return this.#tokenCommands.createToken(asked)
-  }
-
-  changeToken(asked: ChangeToken): Promise<TokenResult> {
-    return this.#tokenCommands.changeToken(asked)
-  }
-
-  dropExpiredTokens(): Promise<CommandResult> {
-    return this.#tokenCommands.dropExpiredTokens()
-  }
-
-  async allocateProducerIds({ usedBelow = 0 }: { readonly usedBelow?: number } = {}): Promise<ProducerIdBlock> {
-    const outcome = await this.#machine.submit(({ nextProducerId }) => {
-      // Where loss was accepted, blocks may have been given of which this log knows nothing.
-      const next = Math.max(nextProducerId, eraOf(this.#log.role.epoch) * PRODUCER_IDS_PER_ERA)
-      const first = firstProducerId(next, usedBelow)
-      return { changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }], response: first }
-    })
-    if (outcome.kind !== 'done') return refusals.allocateProducerIds(notDone(outcome))
-    return { ...DONE, first: outcome.response, count: PRODUCER_ID_BLOCK }
-  }
-
-  async changeMember(change: MemberChange): Promise<MemberResult> {
-    const outcome = await this.#machine.submit((state) =>
-      decideMemberChange(state, change, { founders: this.#log.voters, broker: this.brokerConfigs() }),
-    )
-    return outcome.kind === 'done' ? outcome.response : { ...notDone(outcome), nodeId: null }
-  }
-
-  async registerBroker(broker: BrokerImage): Promise<CommandResult> {
-    const outcome = await this.#machine.submit((state) => decideRegistration(state, broker))
-    return outcome.kind === 'done' ? outcome.response : notDone(outcome)
-  }
-
-  async updateFeatures(
-    updates: readonly FeatureUpdate[],
-    { validateOnly = false }: ValidateOnly = {},
-  ): Promise<CommandResult> {
-    const outcome = await this.#machine.submit((state) => {
-      const decided = decideUpdateFeatures(state, updates, this.#buildOf)
-      return validateOnly ? { changes: [], response: decided.response } : decided
-    })
-    return outcome.kind === 'done' ? outcome.response : notDone(outcome)
-  }
-
-  async alterUsers(
-    changes: readonly UserChange[],
-    { firstOnly = false }: { readonly firstOnly?: boolean } = {},
-  ): Promise<AlterUserResult[]> {
-    const outcome = await this.#machine.submit((state) =>
-      decideAlterUsers(state, changes, {
-        firstOnly,
-        usersMax: this.brokerConfigs()['chronik.users.max'],
-        seed: () => this.#env.random.bytes(SEED_BYTES),
-      }),
-    )
-    return outcome.kind === 'done' ? outcome.response : refusals.alterUsers(notDone(outcome), changes)
-  }
-
-  async catchUp(): Promise<CommandResult> {
-    const outcome = await this.#machine.read(() => DONE)
-    return outcome.kind === 'done' ? outcome.response : notDone(outcome)
-  }
-
-  async setDraining(nodeId: NodeId, draining: boolean): Promise<CommandResult> {
-    const outcome = await this.#machine.submit<CommandResult>((state) => {
-      if (!state.brokers.has(String(nodeId))) {
-        return { changes: [], response: failed('BROKER_NOT_AVAILABLE', `There is no node ${nodeId}.`) }
-      }
-      const same = state.draining.has(nodeId) === draining
-      return { changes: same ? [] : [{ type: 'draining', nodeId, draining }], response: DONE }
-    })
-    return outcome.kind === 'done' ? outcome.response : notDone(outcome)
-  }
-
   #context(state: MetadataState): CommandContext {
     const broker = this.brokerConfigs()
     return {
       nodes: placementNodes(state, this.#isUp),
+      founders: this.#log.voters,
+      buildOf: this.#buildOf,
       broker,
+      brokerLayers: this.#configs.layersIn(state),
+      randomBytes: (count) => this.#env.random.bytes(count),
       newId: () => newUuid(this.#env.random),
       bounds: this.#bounds,
       nowMs: this.#env.clock.nowMs(),

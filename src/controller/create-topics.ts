@@ -3,18 +3,12 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
-import { LEVEL_FEATURE } from '../base/format-level.ts'
-import type { BoundLog } from '../env/bound-log.ts'
+import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
+import * as json from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
-import {
-  type CommandResult,
-  type ConfigText,
-  type CreateTopic,
-  type CreateTopicResult,
-  DONE,
-  failed,
-} from './commands.ts'
+import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
+import { type BatchContext, defineBatchCommand, weightOfPartitions } from './in-pieces.ts'
 import { internalTopicsIn, internalTopicSpec } from './internal-topics.ts'
 import { levelOf, METADATA_TOPIC } from './metadata/metadata-image.ts'
 import { type MetadataRecord, newTopicRecords } from './metadata/metadata-records.ts'
@@ -29,32 +23,81 @@ import {
 } from './placement.ts'
 import { restoringProblem } from './restoring-rules.ts'
 import { schemaValidationProblem } from './schema-validation-rules.ts'
-import { tieringProblem, type TieringRules } from './tiering-rules.ts'
+import { tieringProblem } from './tiering-rules.ts'
 import { hasCollisionCharacters, topicNameProblem, unifyCollisionCharacters } from './topic-names.ts'
 
-/** What decisions need to know besides the state. */
-export interface DecisionContext {
-  /** That may hold replicas; ascending. */
-  readonly nodes: readonly PlacementNode[]
-  readonly broker: BrokerConfigs
-  /** A fresh random id. */
-  readonly newId: () => string
-  readonly bounds: Pick<BoundLog, 'refused'>
-  readonly tiering: TieringRules
+export const configText = json.object({ name: json.string, value: json.nullable(json.string) })
+export type ConfigText = json.Infer<typeof configText>
+
+const createTopic = json.object({
+  name: json.string,
+  /** -1: the default `num.partitions`, or given by `assignments`. */
+  numPartitions: json.integer,
+  /** -1: the default `default.replication.factor`, or given by `assignments`. */
+  replicationFactor: json.integer,
+  assignments: json.array(json.object({ partitionIndex: json.integer, brokerIds: json.array(json.integer) })),
+  configs: json.array(configText),
+})
+export type CreateTopic = json.Infer<typeof createTopic>
+
+/** `call-codec.ts` carries a Map through JSON. */
+const configMap = json.where<ReadonlyMap<string, string>>(
+  'a map of strings',
+  (value) => value instanceof Map && [...value].flat().every((text) => typeof text === 'string'),
+)
+
+const createTopicResult = json.object({
+  ...RESULT_FIELDS,
+  name: json.string,
+  /** `ZERO_UUID` on an error or with `validateOnly`. */
+  topicId: json.string,
+  /** -1 on an error. */
+  numPartitions: json.integer,
+  replicationFactor: json.integer,
+  /** The topic's own configs, for its description; empty on an error. */
+  configs: configMap,
+  /** `autoCreateTopics` found that the topic exists already. */
+  existed: json.optional(json.oneOf(true)),
+})
+export type CreateTopicResult = json.Infer<typeof createTopicResult>
+
+export const topicCreationCommands = {
+  createTopics: defineBatchCommand({
+    since: Level.FIRST,
+    args: json.tuple(json.array(createTopic), validateOnlyOption),
+    result: createTopicResult,
+    refuse: (error, { name }) => failedTopic(name, error),
+    weightOf: ({ numPartitions, assignments }) => weightOfPartitions(Math.max(numPartitions, assignments.length)),
+    keyOf: ({ name }) => name,
+    decide: (state, topics, context, options) => {
+      const { changes, response } = decideCreateTopics(state, topics, context)
+      return {
+        changes,
+        response: options?.validateOnly ? response.map((one) => ({ ...one, topicId: ZERO_UUID })) : response,
+      }
+    },
+  }),
+  /** Creates topics with the broker's defaults, or with the layout of an internal topic. A topic that exists is no error. */
+  autoCreateTopics: defineBatchCommand({
+    since: Level.FIRST,
+    args: json.tuple(json.array(json.string)),
+    result: createTopicResult,
+    refuse: (error, name) => failedTopic(name, error),
+    mergesEqualItems: true,
+    decide: decideAutoCreate,
+  }),
 }
 
-/** `twice`: names that the request has more than once, perhaps in another piece of it. */
 export function decideCreateTopics(
   state: MetadataState,
   topics: readonly CreateTopic[],
-  twice: ReadonlySet<string>,
-  context: DecisionContext,
+  context: BatchContext,
 ): Decision<MetadataRecord, CreateTopicResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
   const response: CreateTopicResult[] = []
   for (const topic of topics) {
-    const decided = twice.has(topic.name)
+    const decided = context.twice.has(topic.name)
       ? refused(topic, failed('INVALID_REQUEST', `Topic '${topic.name}' is in the request twice.`))
       : decideOne(after, topic, context)
     changes.push(...decided.changes)
@@ -65,19 +108,15 @@ export function decideCreateTopics(
   return { changes, response }
 }
 
-const NONE_TWICE: ReadonlySet<string> = new Set()
-
-/** Topics that clients asked for without creating them. One that is there is no error: another client was faster. */
-export function decideAutoCreate(
+function decideAutoCreate(
   state: MetadataState,
   names: readonly string[],
-  context: DecisionContext,
+  context: BatchContext,
 ): Decision<MetadataRecord, CreateTopicResult[]> {
-  const wanted = [...new Set(names)]
-  const missing = wanted.filter((name) => !state.topics.has(name))
-  const decided = decideCreateTopics(state, missing.map(autoTopic(context)), NONE_TWICE, context)
+  const missing = names.filter((name) => !state.topics.has(name))
+  const decided = decideCreateTopics(state, missing.map(autoTopic(context)), context)
   const created = new Map(decided.response.map((result) => [result.name, result]))
-  const response = wanted.map((name): CreateTopicResult => {
+  const response = names.map((name): CreateTopicResult => {
     const result = created.get(name)
     const topic = state.topics.get(name)
     return (
@@ -92,7 +131,7 @@ export function decideAutoCreate(
   return { changes: decided.changes, response }
 }
 
-function autoTopic({ broker, nodes }: DecisionContext): (name: string) => CreateTopic {
+function autoTopic({ broker, nodes }: BatchContext): (name: string) => CreateTopic {
   return (name) => {
     const layout = internalTopicSpec(name)?.layout(broker)
     return {
@@ -115,7 +154,7 @@ function defaultReplicas(configured: number, nodes: number): number {
 
 type TopicDecision = Decision<MetadataRecord, CreateTopicResult>
 
-function decideOne(state: MetadataState, topic: CreateTopic, context: DecisionContext): TopicDecision {
+function decideOne(state: MetadataState, topic: CreateTopic, context: BatchContext): TopicDecision {
   const nameError = checkName(state, topic.name)
   if (nameError !== undefined) return refused(topic, nameError)
   const configError =
@@ -193,7 +232,7 @@ function checkName(state: MetadataState, name: string): CommandResult | undefine
   )
 }
 
-function placeNew(state: MetadataState, topic: CreateTopic, { nodes, broker, bounds }: DecisionContext): Placement {
+function placeNew(state: MetadataState, topic: CreateTopic, { nodes, broker, bounds }: BatchContext): Placement {
   const { numPartitions, replicationFactor } = topic
   if (topic.assignments.length > 0) return placeAsChosen(topic, nodes)
   if (replicationFactor < -1 || replicationFactor === 0) {
@@ -252,7 +291,7 @@ function refusedPlacement(error: Parameters<typeof failed>[0], message: string):
 export function checkBounds(
   { topics, partitionCount }: MetadataState,
   added: { readonly topics: number; readonly partitions: number },
-  { broker, bounds }: Pick<DecisionContext, 'broker' | 'bounds'>,
+  { broker, bounds }: Pick<BatchContext, 'broker' | 'bounds'>,
 ): CommandResult | undefined {
   const internal = internalTopicsIn({ topics })
   const topicsMax = broker['chronik.topics.max']
@@ -279,7 +318,7 @@ function described(
   return { ...DONE, name, numPartitions, replicationFactor }
 }
 
-export function failedTopic(name: string, error: CommandResult): CreateTopicResult {
+function failedTopic(name: string, error: CommandResult): CreateTopicResult {
   return { ...described(name, -1, -1), ...error, topicId: ZERO_UUID, configs: new Map() }
 }
 

@@ -1,19 +1,14 @@
 // Decides DeleteTopics and CreatePartitions.
 
+import { Level } from '../base/format-level.ts'
 import { isLinked, linkedTopicMessage } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import * as json from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
-import {
-  type CommandResult,
-  type CreatePartitions,
-  type CreatePartitionsResult,
-  type DeleteTopicResult,
-  DONE,
-  failed,
-  type TopicKey,
-} from './commands.ts'
-import { checkBounds, type DecisionContext } from './create-topics.ts'
+import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'
+import { checkBounds } from './create-topics.ts'
+import { type BatchContext, defineBatchCommand, weightOfPartitions } from './in-pieces.ts'
 import type { TopicImage } from './metadata/metadata-image.ts'
 import { internalTopicSpec } from './internal-topics.ts'
 import { type MetadataRecord, newPartitionRecords } from './metadata/metadata-records.ts'
@@ -21,14 +16,60 @@ import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 import { checkAssignments, place } from './placement.ts'
 import { replicationFactorOf } from './reassignment/membership.ts'
 
-export const topicOfKey = (state: MetadataState, key: TopicKey): TopicImage | undefined =>
+const absent = json.where<undefined>('absent', (value) => value === undefined)
+const topicKey = json.union(
+  json.object({ name: json.string, id: absent }),
+  json.object({ id: json.string, name: absent }),
+)
+export type TopicKey = json.Infer<typeof topicKey>
+
+/** `name` is null for an unknown id. */
+const deleteTopicResult = json.object({ ...RESULT_FIELDS, name: json.nullable(json.string), topicId: json.string })
+export type DeleteTopicResult = json.Infer<typeof deleteTopicResult>
+
+const createPartitions = json.object({
+  name: json.string,
+  /** The new total. */
+  count: json.integer,
+  /** One list of brokers per new partition; null: the controller chooses. */
+  assignments: json.nullable(json.array(json.object({ brokerIds: json.array(json.integer) }))),
+})
+type CreatePartitions = json.Infer<typeof createPartitions>
+
+const createPartitionsResult = json.object({ ...RESULT_FIELDS, name: json.string })
+export type CreatePartitionsResult = json.Infer<typeof createPartitionsResult>
+
+export const topicChangeCommands = {
+  deleteTopics: defineBatchCommand({
+    since: Level.FIRST,
+    args: json.tuple(json.array(topicKey)),
+    result: deleteTopicResult,
+    refuse: (error, { name, id }) => ({ ...error, name: name ?? null, topicId: id ?? ZERO_UUID }),
+    // A request may name one topic both by its name and by its id.
+    keyOf: (key, state) => topicOfKey(state, key)?.id,
+    decide: decideDeleteTopics,
+    // Another topic may take the name as soon as the deletion is answered. A node that had not applied the deletion would mistake
+    // the new topic for the old one: a group coordinator would drop offsets that it had acknowledged.
+    waitsForAllNodes: true,
+  }),
+  createPartitions: defineBatchCommand({
+    since: Level.FIRST,
+    args: json.tuple(json.array(createPartitions), validateOnlyOption),
+    result: createPartitionsResult,
+    refuse: (error, { name }) => ({ ...error, name }),
+    weightOf: ({ count }) => weightOfPartitions(count),
+    keyOf: ({ name }) => name,
+    decide: decideCreatePartitions,
+  }),
+}
+
+const topicOfKey = (state: MetadataState, key: TopicKey): TopicImage | undefined =>
   key.name === undefined ? state.topicsById.get(key.id) : state.topics.get(key.name)
 
-/** `twice`: ids of topics that the request has more than once, perhaps in another piece of it. */
-export function decideDeleteTopics(
+function decideDeleteTopics(
   state: MetadataState,
   keys: readonly TopicKey[],
-  twice: ReadonlySet<string | undefined>,
+  { twice }: BatchContext,
 ): Decision<MetadataRecord, DeleteTopicResult[]> {
   const changes: MetadataRecord[] = []
   // Of a topic that was created since the first piece of the request, `twice` says nothing.
@@ -61,18 +102,16 @@ function deletionError(key: TopicKey, topic: TopicImage | undefined, twice: bool
   return undefined
 }
 
-/** `twice`: names that the request has more than once, perhaps in another piece of it. */
 export function decideCreatePartitions(
   state: MetadataState,
   topics: readonly CreatePartitions[],
-  twice: ReadonlySet<string>,
-  context: DecisionContext,
+  context: BatchContext,
 ): Decision<MetadataRecord, CreatePartitionsResult[]> {
   const changes: MetadataRecord[] = []
   let after = state
   const response = topics.map((wanted): CreatePartitionsResult => {
     const { name } = wanted
-    if (twice.has(name)) {
+    if (context.twice.has(name)) {
       return { name, ...failed('INVALID_REQUEST', `Topic '${name}' is in the request twice.`) }
     }
     const decided = decideOne(after, wanted, context)
@@ -87,7 +126,7 @@ export function decideCreatePartitions(
 function decideOne(
   state: MetadataState,
   { name, count, assignments }: CreatePartitions,
-  { nodes, ...context }: DecisionContext,
+  { nodes, ...context }: BatchContext,
 ): readonly MetadataRecord[] | CommandResult {
   const topic = state.topics.get(name)
   if (topic === undefined) {

@@ -7,7 +7,8 @@ import { ConfigSource, describeGroupConfigs } from '../base/config/resolve.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
 import { Level } from '../base/format-level.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { type AlterConfigsResult, ConfigOperation, ResourceType } from './commands.ts'
+import { ConfigOperation, ResourceType } from './commands.ts'
+import type { AlterConfigsResult } from './alter-configs.ts'
 import { type ControllerRig, openController } from './testing/controller-double.ts'
 
 type Texts = Readonly<Record<string, string | null>>
@@ -25,7 +26,7 @@ const resource = (resourceName: string, texts: Texts, resourceType: number = Res
 async function alter(
   { controller, time }: ControllerRig,
   ...resources: ReturnType<typeof resource>[]
-): Promise<AlterConfigsResult[]> {
+): Promise<readonly AlterConfigsResult[]> {
   const results = controller.incrementalAlterConfigs(resources)
   await time.settle()
   return results

@@ -4,9 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NodeTimers } from '../env/node/node-clock.ts'
 import { errorName } from '../protocol/error-codes.ts'
-import { type CreateTopic, type CreateTopicResult, failed } from './commands.ts'
+import { type CommandResult, failed } from './commands.ts'
+import type { CreateTopic, CreateTopicResult } from './create-topics.ts'
+import { COMMANDS } from './command-table.ts'
 import { inPieces } from './in-pieces.ts'
-import { refusals } from './refusals.ts'
 import { openController } from './testing/controller-double.ts'
 
 const topic = (name: string, numPartitions = 1): CreateTopic => ({
@@ -77,6 +78,7 @@ test('a topic that is to be deleted by its name and by its id is in the request 
 
 test('no client is told to send all of it again where some of it was done', async () => {
   const topics = Array.from({ length: 1_000 }, (_, i) => topic(`t${i}`))
+  const refuse = (error: CommandResult, some: readonly CreateTopic[]) => COMMANDS.createTopics.refuse(error, [some])
   const answer = async (leadsFor: number): Promise<Set<string>> => {
     let pieces = 0
     const results = await inPieces<CreateTopic, CreateTopicResult>(new NodeTimers(), topics, {
@@ -84,9 +86,9 @@ test('no client is told to send all of it again where some of it was done', asyn
       decide: (some) => {
         const leads = pieces++ < leadsFor
         const error = leads ? failed('NONE', '') : failed('NOT_CONTROLLER', '')
-        return Promise.resolve(refusals.createTopics(error, some))
+        return Promise.resolve(refuse(error, some))
       },
-      refuse: refusals.createTopics,
+      refuse,
     })
     assert.equal(results.length, topics.length)
     return new Set(results.map(({ errorCode }) => errorName(errorCode)))

@@ -2,12 +2,96 @@
 // done in pieces, one in each turn of the event loop. Each piece is decided against the state that all before it leave behind, committed
 // or not, as one that came by itself would be; nothing that a request names is divided.
 
+import { repeated } from '../base/repeated.ts'
 import type { Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { type CommandResult, failed } from './commands.ts'
+import * as json from '../protocol/json.ts'
+import {
+  type Command,
+  type CommandContext,
+  type CommandHost,
+  type CommandResult,
+  type Decided,
+  failed,
+  notDone,
+  submit,
+} from './commands.ts'
+import { applyRecord, type MetadataState } from './metadata/metadata-state.ts'
 
 /** Of what is decided in one turn. An item that changes one thing weighs 1: some ten microseconds, until it is applied. */
 export const PIECE_WEIGHT_MAX = 100
+
+/** The weight of creating or opening a topic with so many partitions. */
+export const weightOfPartitions = (count: number): number => 1 + 0.1 * Math.max(0, count)
+
+type BatchArgs = readonly [
+  items: readonly unknown[],
+  options?: { readonly validateOnly?: boolean | undefined } | undefined,
+]
+type ItemOf<Args extends BatchArgs> = NoInfer<Args[0][number]>
+
+export interface BatchContext extends CommandContext {
+  /** The keys (`keyOf`) that the request has more than once, in any of its pieces. */
+  readonly twice: ReadonlySet<string | undefined>
+  /** The context of the first piece, before the request changed anything. */
+  readonly initial: CommandContext
+}
+
+interface Batch<Args extends BatchArgs, Result> extends Pick<
+  Command<Args, Result>,
+  'since' | 'args' | 'waitsForAllNodes'
+> {
+  /** The result for one item. */
+  readonly result: json.Type<Result>
+  readonly refuse: (error: CommandResult, item: ItemOf<Args>) => NoInfer<Result>
+  /** Compare `PIECE_WEIGHT_MAX`. Default: 1. */
+  readonly weightOf?: (item: ItemOf<Args>) => number
+  readonly keyOf?: (item: ItemOf<Args>, state: MetadataState) => string | undefined
+  /** Equal items count as one, and get one result. */
+  readonly mergesEqualItems?: true
+  /** Decides one piece. With the option `validateOnly`, its records are not written. */
+  readonly decide: (
+    state: MetadataState,
+    items: readonly ItemOf<Args>[],
+    context: BatchContext,
+    options: NoInfer<Args[1]>,
+  ) => Decided<NoInfer<Result>[]>
+}
+
+/** A command whose first argument is a list of any length, with one result for each item. */
+export function defineBatchCommand<Args extends BatchArgs, Result extends CommandResult>(
+  batch: Batch<Args, Result>,
+): Command<Args, readonly Result[]> {
+  const { result, weightOf = () => 1, keyOf, mergesEqualItems, decide, ...common } = batch
+  const itemsOf = ([items]: Args): readonly ItemOf<Args>[] => (mergesEqualItems ? [...new Set(items)] : items)
+  const refuse = (error: CommandResult, items: readonly ItemOf<Args>[]): Result[] =>
+    items.map((item) => batch.refuse(error, item))
+
+  function run(host: CommandHost, args: Args): Promise<Result[]> {
+    const [items, options] = [itemsOf(args), args[1]]
+    let request: Pick<BatchContext, 'twice' | 'initial'> | undefined
+    // With `validateOnly` nothing is written, but later pieces are still decided against the effects of earlier ones.
+    let simulated: MetadataState | undefined
+    const decidePiece = (tip: MetadataState, piece: readonly ItemOf<Args>[]): Decided<Result[]> => {
+      const state = simulated ?? tip
+      const context = host.contextOf(state)
+      request ??= { initial: context, twice: repeated(keyOf ? items.map((item) => keyOf(item, state)) : []) }
+      const { changes, response } = decide(state, piece, { ...context, ...request }, options)
+      if (options?.validateOnly !== true) return { changes, response }
+      simulated = changes.reduce(applyRecord, state)
+      return { changes: [], response }
+    }
+    return inPieces(host.timers, items, {
+      weightOf,
+      refuse,
+      decide: async (piece) => {
+        const outcome = await submit(host, (state) => decidePiece(state, piece))
+        return outcome.kind === 'done' ? outcome.response : refuse(notDone(outcome), piece)
+      },
+    })
+  }
+  return { ...common, result: json.array(result), refuse: (error, args) => refuse(error, itemsOf(args)), run }
+}
 
 export interface Pieces<Item, Result extends CommandResult> {
   readonly weightOf: (item: Item) => number

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorName } from '../protocol/error-codes.ts'
-import type { ConfigText } from './commands.ts'
+import type { ConfigText } from './create-topics.ts'
 import { internalTopic, SHARE_STATE_TOPIC } from './internal-topics.ts'
 import { TRANSACTIONS_TOPIC } from './metadata/metadata-image.ts'
 import { openController } from './testing/controller-double.ts'

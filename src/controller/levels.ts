@@ -2,10 +2,11 @@
 // member is connected and knows the next one: a node that is away may come back as the build that it was.
 
 import type { NodeId } from '../base/brand.ts'
-import { isKnown, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
+import { isKnown, Level, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
 import { KAFKA_FEATURES } from '../base/kafka-features.ts'
+import * as json from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed } from './commands.ts'
+import { type CommandResult, commandResult, defineCommand, DONE, failed, validateOnlyOption } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
 
@@ -44,15 +45,25 @@ export function nextLevel(image: Nodes, own: LevelRange, buildOf: BuildOf): numb
 /** As Kafka numbers them in UpdateFeatures. */
 export const UpgradeType = { upgrade: 1, safeDowngrade: 2, unsafeDowngrade: 3 } as const
 
-export interface FeatureUpdate {
-  readonly feature: string
-  readonly maxVersionLevel: number
-  /** One of `UpgradeType`; others are refused. */
-  readonly upgradeType: number
+/** An `upgradeType` that is none of `UpgradeType` is refused. */
+const featureUpdate = json.object({ feature: json.string, maxVersionLevel: json.integer, upgradeType: json.integer })
+type FeatureUpdate = json.Infer<typeof featureUpdate>
+
+export const featureCommands = {
+  /** All updates or none. INVALID_UPDATE_VERSION: the message names the obstacle. */
+  updateFeatures: defineCommand({
+    since: Level.SAID,
+    args: json.tuple(json.array(featureUpdate), validateOnlyOption),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: (state, [updates, { validateOnly } = {}], { buildOf }) => {
+      const { changes, response } = decideUpdateFeatures(state, updates, buildOf)
+      return { changes: validateOnly ? [] : changes, response }
+    },
+  }),
 }
 
-/** All of them or none. */
-export function decideUpdateFeatures(
+function decideUpdateFeatures(
   state: Nodes,
   updates: readonly FeatureUpdate[],
   buildOf: BuildOf,

@@ -1,52 +1,37 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { Level } from '../base/format-level.ts'
-import { BoundLog } from '../env/bound-log.ts'
-import { nodeEnv } from '../env/node/node-env.ts'
 import { errorName } from '../protocol/error-codes.ts'
-import { applyRecord, EMPTY_METADATA } from './metadata/metadata-state.ts'
-import { TokenCommands } from './token-commands.ts'
+import { applyRecord } from './metadata/metadata-state.ts'
+import { LoglessController } from './testing/logless-controller.ts'
 
 const alice = { type: 'User', name: 'alice' }
 const asked = { owner: alice, requester: alice, renewers: [], lifetimeMs: -1 }
 
 function rig(configs: Readonly<Record<string, string>> = {}) {
-  const staticBroker = new Map(Object.entries(configs))
-  const world = { state: EMPTY_METADATA, nowMs: 1_000 }
-  let ids = 0
-  const commands = new TokenCommands({
-    configs: () => resolveBrokerConfigs({ staticBroker }),
-    newId: () => `id-${++ids}`,
-    bounds: new BoundLog({ ...nodeEnv(), log: nodeEnv().log }),
-    submit: (decide) => {
-      const { changes, response } = decide(world.state, world.nowMs)
-      world.state = changes.reduce(applyRecord, world.state)
-      return Promise.resolve({ kind: 'done', response })
-    },
-  })
+  const commands = new LoglessController(configs)
   const create = async (more: object = {}) => {
     const made = await commands.createToken({ ...asked, ...more })
     return errorName(made.errorCode)
   }
   const raise = (): void => {
-    world.state = applyRecord(world.state, { type: 'level', level: Level.DELEGATION_TOKENS })
+    commands.state = applyRecord(commands.state, { type: 'level', level: Level.DELEGATION_TOKENS })
   }
-  return { world, commands, create, raise }
+  return { commands, create, raise }
 }
 
 test('no token is written before every node can read it', async () => {
-  const { world, commands, create, raise } = rig()
+  const { commands, create, raise } = rig()
   const refused = await commands.createToken(asked)
   assert.equal(errorName(refused.errorCode), 'UNSUPPORTED_VERSION')
   assert.match(refused.errorMessage ?? '', /chronik cluster upgrade/)
-  assert.equal(world.state.delegationTokens.size, 0)
+  assert.equal(commands.state.delegationTokens.size, 0)
   raise()
   assert.equal(await create(), 'NONE')
 })
 
 test('tokens are bounded in number, in who may renew them, and in time', async () => {
-  const { world, commands, create, raise } = rig({
+  const { commands, create, raise } = rig({
     'chronik.delegation.tokens.max': '2',
     'delegation.token.max.lifetime.ms': '9223372036854775807',
     'delegation.token.expiry.time.ms': '500',
@@ -60,14 +45,14 @@ test('tokens are bounded in number, in who may renew them, and in time', async (
   assert.equal(await create(), 'NONE')
   assert.equal(await create({ lifetimeMs: 100 }), 'NONE')
   assert.equal(await create(), 'POLICY_VIOLATION')
-  const times = [...world.state.delegationTokens.values()].map((one) => [one.expiresMs, one.endsMs])
+  const times = [...commands.state.delegationTokens.values()].map((one) => [one.expiresMs, one.endsMs])
   assert.deepEqual(times, [
     [1_500, Number.MAX_SAFE_INTEGER],
     [1_100, 1_100],
   ])
-  world.nowMs = 1_100
+  commands.nowMs = 1_100
   await commands.dropExpiredTokens()
-  assert.deepEqual([...world.state.delegationTokens.keys()], ['id-1'])
+  assert.deepEqual([...commands.state.delegationTokens.keys()], ['id-1'])
   const renewed = await commands.changeToken({ id: 'id-1', by: alice, change: 'renew', afterMs: 7 })
   assert.equal(renewed.token?.expiresMs, 1_107)
 })

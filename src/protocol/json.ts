@@ -9,12 +9,14 @@ import { ProtocolError } from './errors.ts'
 
 declare const checked: unique symbol
 
-export interface Type<Value = unknown> {
-  /** Undefined for a valid value. Otherwise the path within the value and what is wrong there, such as `.voters[1] must be a string`. */
-  (value: unknown): string | undefined
-  /** Exists only for the compiler. */
-  readonly [checked]?: readonly [Value]
-}
+/** Undefined for a valid value. Otherwise the path within the value and what is wrong there, such as `.voters[1] must be a string`. */
+type Check = (value: unknown) => string | undefined
+
+/**
+ * The property exists only for the compiler. This is an intersection because the compiler postpones the inference from a call that
+ * returns a plain function type, which would leave the callbacks beside a `json.tuple(…)` in one argument untyped.
+ */
+export type Type<Value = unknown> = Check & { readonly [checked]?: readonly [Value] }
 
 export type Infer<T> = T extends Type<infer Value> ? Value : never
 

@@ -1,8 +1,8 @@
 // The first user of a cluster, without whom nobody could authenticate to create others. It is created once in the life of a cluster.
 
 import { Level } from '../base/format-level.ts'
-import { credentialText, hasHadUsers } from '../controller/alter-users.ts'
-import { DONE, type UserChange } from '../controller/commands.ts'
+import { credentialText, hasHadUsers, type UserChange } from '../controller/alter-users.ts'
+import { DONE } from '../controller/commands.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { levelOf } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'

@@ -8,7 +8,7 @@ import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
 import { CallMethod } from '../peers/methods.ts'
 import { VoterSteps } from '../broker/voter-steps.ts'
-import { ClusterController, type ControllerLink } from '../controller/cluster-controller.ts'
+import type { ControllerLink } from '../controller/command-forwarder.ts'
 import { Controller } from '../controller/controller.ts'
 import { DirectoryLevel } from '../controller/directory-level.ts'
 import { LevelRise } from '../controller/level-rise.ts'
@@ -67,7 +67,7 @@ export async function openMetadata(
     checkOrphans: () => void known.broker.promise.then((one) => one.transactions.checkOrphans()),
   })
   await http.offer(losses)
-  const local = await unlessRemoved(
+  const controller = await unlessRemoved(
     Controller.open({
       log,
       nodeId,
@@ -80,10 +80,8 @@ export async function openMetadata(
       ...(formed === undefined ? {} : { clusterId: formed }),
     }),
   )
-  const controller = isCluster
-    ? new ClusterController({ controller: local, nodeId, env, link: controllerLink(node) })
-    : local
-  closing.add('controller', () => local.close())
+  if (isCluster) controller.connect(controllerLink(node))
+  closing.add('controller', () => controller.close())
   known.metadata = controller
   const steps = new VoterSteps({ env, node, controller })
   closing.add('voter steps', () => steps.close())

@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
 import { CallMethod } from '../../src/peers/methods.ts'
-import { COMMAND_LEVELS } from '../../src/controller/call-codec.ts'
+import { COMMANDS } from '../../src/controller/command-table.ts'
 import { commandSamples } from './messages/commands.ts'
 import { handshakeSamples } from './messages/handshakes.ts'
 import { PINNED_ELSEWHERE, rpcSamples } from './messages/rpcs.ts'
@@ -43,7 +43,7 @@ test('every fixture still has its sample', () => {
 })
 
 test('every controller command has a fixture', () => {
-  const missing = Object.keys(COMMAND_LEVELS).filter((name) => !samples.has(`command ${name}`))
+  const missing = Object.keys(COMMANDS).filter((name) => !samples.has(`command ${name}`))
   assert.deepEqual(missing, [], 'add a sample to verify/released/messages/commands.ts')
 })
 

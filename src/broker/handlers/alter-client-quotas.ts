@@ -1,6 +1,6 @@
 // AlterClientQuotas: quotas are set and removed in the metadata, so that every node knows them.
 
-import type { QuotaAlteration } from '../../controller/commands.ts'
+import type { QuotaAlteration } from '../../controller/alter-quotas.ts'
 import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'

@@ -1,8 +1,7 @@
 // AlterUserScramCredentials: users get passwords and lose them (KIP-554), in the metadata, so that every node knows them.
 
 import { Level } from '../../base/format-level.ts'
-import { credentialText } from '../../controller/alter-users.ts'
-import type { UserChange } from '../../controller/commands.ts'
+import { credentialText, type UserChange } from '../../controller/alter-users.ts'
 import type { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { alterUserScramCredentials } from '../../protocol/messages/alter-user-scram-credentials.ts'

@@ -1,6 +1,6 @@
 // What RenewDelegationToken and ExpireDelegationToken do: the owner of a token, or who may renew it, says how long it is good.
 
-import type { ChangeToken } from '../../controller/commands.ts'
+import type { ChangeToken } from '../../controller/token-commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestContext } from '../handler.ts'
 import { logTokenChange, NO_TIME, plainPrincipal, tokenRefusal, type TokenServices } from './delegation-tokens.ts'

@@ -1,6 +1,6 @@
 // CreatePartitions: raises the number of partitions of topics; answers once the new ones can be used here.
 
-import type { CreatePartitionsResult } from '../../controller/commands.ts'
+import type { CreatePartitionsResult } from '../../controller/delete-topics.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createPartitions } from '../../protocol/messages/create-partitions.ts'

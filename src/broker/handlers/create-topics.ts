@@ -1,7 +1,7 @@
 // CreateTopics: creates topics through the controller and answers once they can be used here.
 
 import { describeTopicConfigs } from '../../base/config/resolve.ts'
-import type { CreateTopicResult } from '../../controller/commands.ts'
+import type { CreateTopicResult } from '../../controller/create-topics.ts'
 import { Turns } from '../../env/turns.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

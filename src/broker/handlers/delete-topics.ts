@@ -1,6 +1,6 @@
 // DeleteTopics: by name, or by id (v6).
 
-import type { DeleteTopicResult, TopicKey } from '../../controller/commands.ts'
+import type { DeleteTopicResult, TopicKey } from '../../controller/delete-topics.ts'
 import type { TopicImage } from '../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'

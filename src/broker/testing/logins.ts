@@ -1,8 +1,7 @@
 // Test support: users, and their logins.
 
 import assert from 'node:assert/strict'
-import { credentialText } from '../../controller/alter-users.ts'
-import type { UserChange } from '../../controller/commands.ts'
+import { credentialText, type UserChange } from '../../controller/alter-users.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import { plainToken } from '../../security/sasl/plain.ts'

@@ -3,42 +3,52 @@
 
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
-import { isKnown, Level, type LevelRange, rangeText } from '../../base/format-level.ts'
+import { isKnown, Level, rangeText } from '../../base/format-level.ts'
+import * as json from '../../protocol/json.ts'
 import type { Decision } from '../../replicated-log/state-machine.ts'
-import { type CommandResult, DONE, failed } from '../commands.ts'
+import { defineCommand, DONE, failed, RESULT_FIELDS } from '../commands.ts'
 import { levelOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
 import { type MemberImage, MEMBERS_MAX } from './member-image.ts'
 import { leaveObstacle, removalObstacle } from './removal.ts'
 
-export interface JoinMember {
-  readonly kind: 'join'
-  /** Null: the controller assigns the id after the highest that was ever used. */
-  readonly nodeId: NodeId | null
-  readonly directoryId: string
-  /** `host:port` */
-  readonly raft: string
-  readonly machine: string | null
-  /** The feature levels that the node's build supports. */
-  readonly levels: LevelRange
-  readonly listenerNames: readonly string[]
-  /** Ids that are in use although the metadata may have forgotten them, after an accepted loss. */
-  readonly usedIds: readonly NodeId[]
-}
-
-export type MemberChange =
-  | JoinMember
+const memberChange = json.variants({
+  join: json.object({
+    /** Null: the controller assigns the id after the highest that was ever used. */
+    nodeId: json.nullable(json.nodeId),
+    directoryId: json.string,
+    /** `host:port` */
+    raft: json.string,
+    machine: json.nullable(json.string),
+    /** The feature levels that the node's build supports. */
+    levels: json.object({ min: json.integer, max: json.integer }),
+    listenerNames: json.array(json.string),
+    /** Ids that are in use although the metadata may have forgotten them, after an accepted loss. */
+    usedIds: json.array(json.nodeId),
+  }),
   /** Marks the node as leaving. The controller then moves its replicas away and removes it. */
-  | { readonly kind: 'leave'; readonly nodeId: NodeId; readonly validateOnly?: boolean }
+  leave: json.object({ nodeId: json.nodeId, validateOnly: json.optional(json.boolean) }),
   /** Cancels `leave`. Replicas that have moved stay where they are. */
-  | { readonly kind: 'stay'; readonly nodeId: NodeId }
+  stay: json.object({ nodeId: json.nodeId }),
   /** REASSIGNMENT_IN_PROGRESS while the node holds a replica or is a metadata voter. */
-  | { readonly kind: 'remove'; readonly nodeId: NodeId }
-  | { readonly kind: 'setMachine'; readonly nodeId: NodeId; readonly machine: string | null }
+  remove: json.object({ nodeId: json.nodeId }),
+  setMachine: json.object({ nodeId: json.nodeId, machine: json.nullable(json.string) }),
+})
+export type MemberChange = json.Infer<typeof memberChange>
+export type JoinMember = Extract<MemberChange, { kind: 'join' }>
 
-export interface MemberResult extends CommandResult {
-  /** Null on an error. */
-  readonly nodeId: NodeId | null
+/** `nodeId` is null on an error. */
+const memberResult = json.object({ ...RESULT_FIELDS, nodeId: json.nullable(json.nodeId) })
+export type MemberResult = json.Infer<typeof memberResult>
+
+export const memberCommands = {
+  changeMember: defineCommand({
+    since: Level.MEMBERSHIP,
+    args: json.tuple(memberChange),
+    result: memberResult,
+    refuse: (error) => ({ ...error, nodeId: null }),
+    decide: (state, [change], context) => decideMemberChange(state, change, context),
+  }),
 }
 
 type MemberDecision = Decision<MetadataRecord, MemberResult>

@@ -6,7 +6,8 @@ import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
 import type { Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type CommandResult, isUndecided, type SeenTierChange } from '../commands.ts'
+import { type CommandResult, isUndecided } from '../commands.ts'
+import type { SeenTierChange } from '../change-tiers.ts'
 import type { MetadataView } from './metadata-view.ts'
 
 export interface MetadataTiersOptions {

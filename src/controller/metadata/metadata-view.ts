@@ -6,7 +6,7 @@ import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { ConfigLayers } from '../../base/config/resolve.ts'
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
 import type { LevelRange } from '../../base/format-level.ts'
-import type { ControllerCommands } from '../commands.ts'
+import type { ControllerCommands } from '../command-table.ts'
 import type { MetadataChange, MetadataImage, TopicImage } from './metadata-image.ts'
 
 /** What other rooms see of the controller; tests may stand in for it. */

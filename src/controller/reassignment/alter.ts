@@ -1,28 +1,21 @@
 // Decides AlterPartitionReassignments (KIP-455, KIP-860). It records targets only; the driver sets the steps.
 
 import type { LogId } from '../../base/brand.ts'
-import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Voter } from '../../base/voter.ts'
 import type { Decision } from '../../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed } from '../commands.ts'
+import type { BatchContext } from '../in-pieces.ts'
 import { logIdOf, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
-import { assignmentProblem, type PlacementNode } from '../placement.ts'
+import { assignmentProblem } from '../placement.ts'
 import type { ReassignPartition } from './commands.ts'
 import { levelRefusal, votersOn, votersRecords } from './groups.ts'
 import { replicationFactorMin } from './internal-replication.ts'
 import { type GroupMembership, membershipOf, nodeIdsOf, targetOf } from './membership.ts'
 import { stepIdOf, withNewTarget } from './transitions.ts'
 
-export interface AlterContext {
-  /** The nodes that may take replicas. */
-  readonly nodes: readonly PlacementNode[]
-  readonly broker: BrokerConfigs
-  /** `topic-partition` of the items that the request has more than once. */
-  readonly twice: ReadonlySet<string>
+interface AlterContext extends BatchContext {
   readonly allowReplicationFactorChange: boolean
-  readonly nowMs: number
-  readonly era: number
 }
 
 export function decideAlterReassignments(

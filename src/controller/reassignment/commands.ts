@@ -1,40 +1,61 @@
 // The controller's commands that move partitions.
 
-import type { LeaderEpoch, LogId, Offset } from '../../base/brand.ts'
-import type { Voter } from '../../base/voter.ts'
-import type { CommandResult } from '../commands.ts'
+import { Level } from '../../base/format-level.ts'
+import * as json from '../../protocol/json.ts'
+import { commandResult } from '../commands.ts'
+import { defineBatchCommand } from '../in-pieces.ts'
+import { decideAlterReassignments } from './alter.ts'
+import { decideReports } from './reports.ts'
 
-export interface ReassignPartition {
-  readonly topic: string
-  readonly partition: number
+const reassignPartition = json.object({
+  topic: json.string,
+  partition: json.integer,
   /** The target, the preferred leader first. Null cancels the running reassignment. */
-  readonly replicas: readonly number[] | null
-}
+  replicas: json.nullable(json.array(json.integer)),
+})
+export type ReassignPartition = json.Infer<typeof reassignPartition>
 
-export interface ReassignOptions {
-  /** Default: true. */
-  readonly allowReplicationFactorChange?: boolean
-  readonly validateOnly?: boolean
-}
+const reassignOptions = json.object({
+  allowReplicationFactorChange: json.optional(json.boolean),
+  validateOnly: json.optional(json.boolean),
+})
 
+const configurationReport = json.object({
+  /** Of a partition, or `METADATA_LOG_ID`. */
+  logId: json.logId,
+  /** The leader's current epoch. */
+  epoch: json.leaderEpoch,
+  startOffset: json.offset,
+  voters: json.array(json.object({ nodeId: json.nodeId, directoryId: json.string })),
+  /** The id of the step in the leader's image, after which it begins no earlier step; null if the image has none. */
+  stepId: json.nullable(json.number),
+})
 /**
  * What a group's leader reports while its epoch start is committed and carries a single voter set, and that set either differs from
  * the recorded one or equals the current step's. A report may be late or repeated.
  */
-export interface ConfigurationReport {
-  /** Of a partition, or `METADATA_LOG_ID`. */
-  readonly logId: LogId
-  /** The leader's current epoch. */
-  readonly epoch: LeaderEpoch
-  readonly startOffset: Offset
-  readonly voters: readonly Voter[]
-  /** The id of the step in the leader's image, after which it begins no earlier step; null if the image has none. */
-  readonly stepId: number | null
-}
+export type ConfigurationReport = json.Infer<typeof configurationReport>
 
-export interface ReassignmentCommands {
-  /** One result per item. Success means that the target is recorded; the replicas move afterwards. */
-  alterReassignments(partitions: readonly ReassignPartition[], options?: ReassignOptions): Promise<CommandResult[]>
-  /** One result per report. A stale report, or one for a deleted topic, changes nothing and is no error. */
-  reportConfigurations(reports: readonly ConfigurationReport[]): Promise<CommandResult[]>
+export const reassignmentCommands = {
+  /** Success means that the target is recorded; the replicas move afterwards. */
+  alterReassignments: defineBatchCommand({
+    since: Level.MEMBERSHIP,
+    args: json.tuple(json.array(reassignPartition), json.optional(reassignOptions)),
+    result: commandResult,
+    refuse: (error) => error,
+    keyOf: ({ topic, partition }) => `${topic}-${partition}`,
+    decide: (state, partitions, context, options) =>
+      decideAlterReassignments(state, partitions, {
+        ...context,
+        allowReplicationFactorChange: options?.allowReplicationFactorChange ?? true,
+      }),
+  }),
+  /** A stale report, or one for a deleted topic, changes nothing and is no error. */
+  reportConfigurations: defineBatchCommand({
+    since: Level.MEMBERSHIP,
+    args: json.tuple(json.array(configurationReport)),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: decideReports,
+  }),
 }

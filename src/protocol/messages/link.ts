@@ -102,7 +102,7 @@ export const LinkAction = {
 } as const
 
 /** Each action reads only the fields that it needs. */
-const linkChange = struct([
+export const linkChange = struct([
   field('action', int8),
   field('name', string),
   field('topicId', uuid),

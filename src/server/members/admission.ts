@@ -6,7 +6,8 @@ import { hostPort, isLoopback } from '../../base/hosts.ts'
 import { isSameAddress, type Member, type MemberList } from '../../peers/membership/member-list.ts'
 import type { JoinRequest, MemberResponse } from '../../peers/membership/member-messages.ts'
 import type { MemberTable } from '../../peers/membership/membership.ts'
-import { type ControllerCommands, isUndecided } from '../../controller/commands.ts'
+import { isUndecided } from '../../controller/commands.ts'
+import type { ControllerCommands } from '../../controller/command-table.ts'
 import type { Store } from '../../storage/store.ts'
 
 export interface AdmissionOptions {

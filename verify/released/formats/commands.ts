@@ -4,13 +4,13 @@ import { asNodeId } from '../../../src/base/brand.ts'
 import {
   type CommandAnswer,
   type CommandCall,
-  type CommandName,
   decodeAnswer,
   decodeCall,
   encodeAnswer,
   encodeCall,
 } from '../../../src/controller/call-codec.ts'
-import { type ControllerCommands, DONE, failed } from '../../../src/controller/commands.ts'
+import type { ArgsOf, CommandName, ResultOf } from '../../../src/controller/command-table.ts'
+import { DONE, failed } from '../../../src/controller/commands.ts'
 import { type Format, format } from './format.ts'
 
 const TOPIC = 'kX3tPq9WQ0mZr5uYf2bN1A'
@@ -27,29 +27,11 @@ const created = {
   configs: new Map([['segment.bytes', '4096']]),
 }
 
-export type LaterCommand =
-  | 'updateFeatures'
-  | 'changeMember'
-  | 'alterUsers'
-  | 'createAccessRules'
-  | 'deleteAccessRules'
-  | 'createToken'
-  | 'changeToken'
-  | 'dropExpiredTokens'
-  | 'alterClientQuotas'
-  | 'alterReassignments'
-  | 'reportConfigurations'
-  | 'changeTiers'
-  | 'changeBucketLease'
-  | 'alterLinks'
+/** The arguments of a command, and its result. */
+export type Exchange<Name extends CommandName> = readonly [ArgsOf<Name>, ResultOf<Name>]
 
-/** By name, so that none is forgotten: what it is called with, and what it answers. Those of later levels are not sent to this build. */
-export const commands: {
-  readonly [Name in Exclude<CommandName, LaterCommand>]: readonly [
-    Parameters<ControllerCommands[Name]>,
-    Awaited<ReturnType<ControllerCommands[Name]>>,
-  ]
-} = {
+/** The commands of the first release. `../messages/commands.ts` must have all others. */
+export const commands = {
   createTopics: [
     [
       [
@@ -113,7 +95,7 @@ export const commands: {
   ],
   setDraining: [[asNodeId(2), true], refused],
   catchUp: [[], DONE],
-}
+} satisfies { readonly [Name in CommandName]?: Exchange<Name> }
 
 const call = format<CommandCall>({
   name: 'command for the controller',

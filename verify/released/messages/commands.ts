@@ -1,22 +1,16 @@
 // Every controller command with its result. The field names are the format, and the compiler ties them to today's commands.
 
+import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
-import {
-  type CommandName,
-  decodeAnswer,
-  decodeCall,
-  encodeAnswer,
-  encodeCall,
-} from '../../../src/controller/call-codec.ts'
-import { type ControllerCommands, DONE, failed } from '../../../src/controller/commands.ts'
+import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from '../../../src/controller/call-codec.ts'
+import { type CommandName, COMMANDS } from '../../../src/controller/command-table.ts'
+import { DONE, failed } from '../../../src/controller/commands.ts'
 import type { MemberChange } from '../../../src/controller/members/member-commands.ts'
-import { commands as firstCommands, type LaterCommand } from '../formats/commands.ts'
+import type * as json from '../../../src/protocol/json.ts'
+import { commands as firstCommands, type Exchange } from '../formats/commands.ts'
 import { roundTrip, type Sample } from './sample.ts'
 
-type Exchange<Name extends CommandName> = readonly [
-  Parameters<ControllerCommands[Name]>,
-  Awaited<ReturnType<ControllerCommands[Name]>>,
-]
+type LaterCommand = Exclude<CommandName, keyof typeof firstCommands>
 
 const LARGE = 2 ** 40 + 77
 const [nodeId, log, epoch] = [asNodeId(4), asLogId('t-0'), asLeaderEpoch(3)]
@@ -156,16 +150,35 @@ const laterCommands: { readonly [Name in LaterCommand]: readonly Exchange<Name>[
   ],
 }
 
-function sampleOf(name: string, exchanges: readonly Exchange<CommandName>[]): [string, Sample] {
-  const sample: Sample = () =>
-    exchanges.flatMap(([args, result]) => [
-      roundTrip({ name: name as CommandName, args }, encodeCall, decodeCall),
-      roundTrip({ result, offset: LARGE }, encodeAnswer, decodeAnswer),
-    ])
-  return [`command ${name}`, sample]
+const exchanges = [
+  ...Object.entries(firstCommands).map(([name, exchange]) => [name, [exchange]]),
+  ...Object.entries(laterCommands),
+] as [CommandName, readonly Exchange<CommandName>[]][]
+
+function sampleOf(name: CommandName, some: readonly Exchange<CommandName>[]): Sample {
+  return () =>
+    some.flatMap(([args, result]) => {
+      assertChecked(COMMANDS[name].args, args)
+      assertChecked(COMMANDS[name].result, result)
+      return [
+        roundTrip({ name, args }, encodeCall, decodeCall),
+        roundTrip({ result, offset: LARGE }, encodeAnswer, decodeAnswer),
+      ]
+    })
 }
 
-export const commandSamples: readonly (readonly [name: string, Sample])[] = [
-  ...Object.entries(firstCommands).map(([name, exchange]) => sampleOf(name, [exchange])),
-  ...Object.entries(laterCommands).map(([name, exchanges]) => sampleOf(name, exchanges)),
-]
+/** The type accepts the sample, and rejects it as soon as any one part has a wrong type. */
+function assertChecked(type: json.Type, sample: unknown): void {
+  assert.equal(type(sample), undefined)
+  for (const wrong of withOneWrongPart(sample)) assert.ok(type(wrong), `accepts ${JSON.stringify(wrong)}`)
+}
+
+function* withOneWrongPart(value: unknown): Generator {
+  yield typeof value === 'boolean' ? 0 : false
+  if (typeof value !== 'object' || value === null) return
+  for (const [key, part] of Object.entries(value)) {
+    for (const wrong of withOneWrongPart(part)) yield Object.assign(structuredClone(value), { [key]: wrong })
+  }
+}
+
+export const commandSamples = exchanges.map(([name, some]) => [`command ${name}`, sampleOf(name, some)] as const)

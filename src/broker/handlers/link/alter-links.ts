@@ -1,6 +1,6 @@
 // AlterLinks: creates, claims, updates and promotes linked topics, and stores their progress.
 
-import type { LinkChange } from '../../../controller/commands.ts'
+import type { LinkChange } from '../../../controller/alter-links.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import { type alterLinksApi, LinkAction } from '../../../protocol/messages/link.ts'

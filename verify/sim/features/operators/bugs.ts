@@ -3,7 +3,7 @@
 import { BaseRun } from '../../../../src/backup/base-run.ts'
 import { Pruner } from '../../../../src/backup/pruner.ts'
 import { producerIdFloor, RETIRED_PRODUCER_IDS_FROM } from '../../../../src/base/producer-id-leap.ts'
-import { Controller } from '../../../../src/controller/controller.ts'
+import { COMMANDS } from '../../../../src/controller/command-table.ts'
 import { ObjectStoreError } from '../../../../src/objects/object-store.ts'
 import { S3Client } from '../../../../src/objects/s3-client.ts'
 import { S3Store } from '../../../../src/objects/s3-store.ts'
@@ -100,9 +100,9 @@ const ignoring =
   }
 
 function assignProducerIdsFromZero(): Undo {
-  return replace(Controller.prototype, 'allocateProducerIds', (self, original, args) => {
-    const isFloor = args[0]?.usedBelow === producerIdFloor(self.image.clusterId)
-    return isFloor ? original() : original(...args)
+  return replace(COMMANDS.allocateProducerIds, 'run', (_, original, [host, args]) => {
+    const isFloor = args[0]?.usedBelow === producerIdFloor(host.machine.state.clusterId)
+    return original(host, isFloor ? [] : args)
   })
 }
 

@@ -2,8 +2,8 @@
 // still have.
 
 import { asOffset } from '../../../../src/base/brand.ts'
-import type { SeenTierChange } from '../../../../src/controller/commands.ts'
-import { Controller } from '../../../../src/controller/controller.ts'
+import type { SeenTierChange } from '../../../../src/controller/change-tiers.ts'
+import { COMMANDS } from '../../../../src/controller/command-table.ts'
 import type { ObjectBody } from '../../../../src/objects/object-store.ts'
 import { S3Store } from '../../../../src/objects/s3-store.ts'
 import { Partition } from '../../../../src/partition/partition.ts'
@@ -50,14 +50,14 @@ export const TIER_BUGS: readonly Bug[] = [
     needs: { tiers: true, faults: ['depose-leader', 'kill-leader'] },
     plant: () => {
       const asked = new Map<string, SeenTierChange>()
-      return replace(Controller.prototype, 'changeTiers', async (self, original, [changes]) => {
-        const results = await original(changes)
+      return replace(COMMANDS.changeTiers, 'run', async (_, original, [host, [changes]]) => {
+        const results = await original(host, [changes])
         for (const change of changes) {
           const late = asked.get(change.log)
           asked.set(change.log, change)
-          const inForce = self.image.tiers.get(change.log)
+          const inForce = host.machine.state.tiers.get(change.log)
           if (late === undefined || late.epoch === change.epoch || inForce === undefined) continue
-          await original([{ ...late, epoch: inForce.epoch, before: inForce.manifest }])
+          await original(host, [[{ ...late, epoch: inForce.epoch, before: inForce.manifest }]])
         }
         return results
       })

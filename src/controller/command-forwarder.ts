@@ -1,0 +1,175 @@
+// Forwards commands to the active controller, and serves those that other nodes forward. A command's result waits until the calling
+// node, too, has applied the change.
+
+import type { NodeId } from '../base/brand.ts'
+import { Level } from '../base/format-level.ts'
+import type { Clock, Timers } from '../env/env.ts'
+import { ErrorCode } from '../protocol/error-codes.ts'
+import * as json from '../protocol/json.ts'
+import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from './call-codec.ts'
+import { type ArgsOf, type CommandName, COMMANDS, type ResultOf, type RunCommand } from './command-table.ts'
+import { type CommandResult, failed } from './commands.ts'
+import type { BuildOf } from './levels.ts'
+import type { MetadataView } from './metadata/metadata-view.ts'
+
+/** To the other nodes. */
+export interface ControllerLink {
+  /** Reachable, as this node sees it. */
+  isUp(node: NodeId): boolean
+  readonly buildOf: BuildOf
+  /** Fails when it is not known whether the other node did it. */
+  call(to: NodeId, body: Uint8Array): Promise<Uint8Array>
+  onCall(handler: (from: NodeId, body: Uint8Array) => Promise<Uint8Array>): void
+}
+
+interface ForwarderOptions {
+  readonly controller: Pick<MetadataView, 'image' | 'controllerId' | 'onChange'>
+  readonly runLocally: RunCommand
+  readonly nodeId: NodeId
+  readonly env: { readonly clock: Clock; readonly timers: Timers }
+  readonly link: ControllerLink
+}
+
+/** How long a command may look for a leader. */
+const LEADER_WAIT_MS_MAX = 5_000
+const LEADER_RETRY_MS = 20
+/** How long an answer waits for this node's replica. */
+const APPLIED_WAIT_MS_MAX = 5_000
+/** How long `waitsForAllNodes` waits for nodes that don't answer: longer than they follow a controller that they don't hear. */
+const HEARD_WAIT_MS_MAX = 3_000
+const HEARD_RETRY_MS = 5
+
+export class CommandForwarder {
+  readonly #controller: ForwarderOptions['controller']
+  readonly #runLocally: RunCommand
+  readonly #nodeId: NodeId
+  readonly #env: ForwarderOptions['env']
+  readonly #link: ControllerLink
+
+  constructor({ controller, runLocally, nodeId, env, link }: ForwarderOptions) {
+    this.#controller = controller
+    this.#runLocally = runLocally
+    this.#nodeId = nodeId
+    this.#env = env
+    this.#link = link
+    link.onCall((_from, body) => this.#serve(body))
+  }
+
+  async run<Name extends CommandName>(name: Name, args: ArgsOf<Name>): Promise<ResultOf<Name>> {
+    const untilMs = this.#env.clock.monotonicMs() + LEADER_WAIT_MS_MAX
+    for (;;) {
+      const refused = await this.#attempt(name, args)
+      if (refused.done) return refused.result
+      if (this.#env.clock.monotonicMs() >= untilMs) return refused.result
+      await this.#sleep(LEADER_RETRY_MS)
+    }
+  }
+
+  /** Not done: nobody there decided anything, so that it may be tried again. */
+  async #attempt<Name extends CommandName>(
+    name: Name,
+    args: ArgsOf<Name>,
+  ): Promise<{ readonly done: boolean; readonly result: ResultOf<Name> }> {
+    const leader = this.#controller.controllerId
+    if (leader === undefined || leader === this.#nodeId) {
+      const result = await this.#local(name, args)
+      return { done: !isNotController(result), result }
+    }
+    const command = COMMANDS[name]
+    const refusal = this.#unknownThere(leader, name)
+    if (refusal !== undefined) {
+      return { done: !isNotController(refusal), result: command.refuse(refusal, args) }
+    }
+    let why = 'this node has not caught up with it'
+    try {
+      const answer = decodeAnswer(await this.#link.call(leader, encodeCall({ name, args })))
+      const result = json.check(command.result, answer.result, `${name} result`)
+      if (isNotController(result)) return { done: false, result }
+      if (await this.#applied(answer.offset)) return { done: true, result }
+    } catch (error) {
+      why = error instanceof Error ? error.message : String(error)
+    }
+    // The command may have been done, or may be yet, so it must not be repeated in the client's name.
+    const unconfirmed = failed('REQUEST_TIMED_OUT', `The change was not confirmed and may still take effect: ${why}.`)
+    return { done: true, result: command.refuse(unconfirmed, args) }
+  }
+
+  /** The leader's build may not have the command; undefined: it has. */
+  #unknownThere(leader: NodeId, name: CommandName): CommandResult | undefined {
+    const level = COMMANDS[name].since
+    if (level === Level.FIRST) return undefined
+    const build = this.#link.buildOf(leader)
+    if (build === undefined) {
+      return failed('NOT_CONTROLLER', `Node ${leader} has not reported its version yet.`)
+    }
+    if (build.levels.max >= level) return undefined
+    const text = `Node ${leader} is the controller, and its version of Chronik does not support this operation. Upgrade that node first.`
+    return failed('UNSUPPORTED_VERSION', text)
+  }
+
+  async #serve(body: Uint8Array): Promise<Uint8Array> {
+    const { name, args } = decodeCall(body)
+    const result = await this.#local(name, args)
+    return encodeAnswer({ result, offset: this.#controller.image.offset })
+  }
+
+  async #local<Name extends CommandName>(name: Name, args: ArgsOf<Name>): Promise<ResultOf<Name>> {
+    const result = await this.#runLocally(name, args)
+    if (COMMANDS[name].waitsForAllNodes && !isNotController(result)) await this.#heardByAll()
+    return result
+  }
+
+  /**
+   * Waits until the other nodes have applied what this one has. A node that is not up has no controller, and waits for one before it
+   * accepts offsets; one that falls silent is waited for until that holds for it too.
+   */
+  async #heardByAll(): Promise<void> {
+    const { offset, brokers } = this.#controller.image
+    const untilMs = this.#env.clock.monotonicMs() + HEARD_WAIT_MS_MAX
+    const others = [...brokers.values()]
+      .map(({ nodeId }) => nodeId)
+      .filter((nodeId) => nodeId !== this.#nodeId && this.#link.isUp(nodeId))
+    const heard = others.map(async (nodeId) => {
+      while ((await this.#appliedBy(nodeId)) < offset) {
+        if (this.#env.clock.monotonicMs() >= untilMs) return
+        await this.#sleep(HEARD_RETRY_MS)
+      }
+    })
+    await Promise.race([Promise.all(heard), this.#sleep(HEARD_WAIT_MS_MAX)])
+  }
+
+  /** -1: it does not say. */
+  async #appliedBy(nodeId: NodeId): Promise<number> {
+    try {
+      const body = await this.#link.call(nodeId, encodeCall({ name: 'catchUp', args: [] }))
+      return decodeAnswer(body).offset
+    } catch {
+      return -1
+    }
+  }
+
+  /** False: not within the time. */
+  #applied(offset: number): Promise<boolean> {
+    if (this.#controller.image.offset >= offset) return Promise.resolve(true)
+    return new Promise((resolve) => {
+      const settle = (applied: boolean): void => {
+        stop()
+        timer.cancel()
+        resolve(applied)
+      }
+      const stop = this.#controller.onChange(({ image }) => {
+        if (image.offset >= offset) settle(true)
+      })
+      const timer = this.#env.timers.after(APPLIED_WAIT_MS_MAX, () => settle(false))
+    })
+  }
+
+  #sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.#env.timers.after(ms, resolve))
+  }
+}
+
+function isNotController(result: CommandResult | readonly CommandResult[]): boolean {
+  const results = [result].flat()
+  return results.length > 0 && results.every(({ errorCode }) => errorCode === ErrorCode.NOT_CONTROLLER)
+}

@@ -1,0 +1,62 @@
+// The one table of controller commands. Their methods, codec, forwarding and fixture check are derived from it. The keys are sent to
+// other nodes, so they never change.
+
+import type * as json from '../protocol/json.ts'
+import { aclCommands } from './acl-commands.ts'
+import { configCommands } from './alter-configs.ts'
+import { linkCommands } from './alter-links.ts'
+import { quotaCommands } from './alter-quotas.ts'
+import { userCommands } from './alter-users.ts'
+import { bucketLeaseCommands } from './change-bucket-lease.ts'
+import { tierCommands } from './change-tiers.ts'
+import type { Command } from './commands.ts'
+import { topicCreationCommands } from './create-topics.ts'
+import { topicChangeCommands } from './delete-topics.ts'
+import { featureCommands } from './levels.ts'
+import { memberCommands } from './members/member-commands.ts'
+import { nodeCommands } from './node-commands.ts'
+import { reassignmentCommands } from './reassignment/commands.ts'
+import { tokenCommands } from './token-commands.ts'
+
+const TABLE = {
+  ...topicCreationCommands,
+  ...topicChangeCommands,
+  ...configCommands,
+  ...nodeCommands,
+  ...memberCommands,
+  ...featureCommands,
+  ...reassignmentCommands,
+  ...aclCommands,
+  ...userCommands,
+  ...tokenCommands,
+  ...quotaCommands,
+  ...tierCommands,
+  ...bucketLeaseCommands,
+  ...linkCommands,
+}
+
+type Table = typeof TABLE
+export type CommandName = keyof Table
+export type ArgsOf<Name extends CommandName> = { [N in CommandName]: json.Infer<Table[N]['args']> }[Name]
+export type ResultOf<Name extends CommandName> = { [N in CommandName]: json.Infer<Table[N]['result']> }[Name]
+
+export const COMMANDS: { readonly [Name in CommandName]: Command<ArgsOf<Name>, ResultOf<Name>> } = TABLE
+
+/**
+ * A method for each command. It resolves after the change is committed and applied on this node: the image shows it, and the listeners
+ * of `onChange` were called. It never rejects; a result that was not decided, or whose commit is unknown, satisfies `isUndecided`.
+ */
+export type ControllerCommands = {
+  [Name in keyof Table]: (...args: ArgsOf<Name>) => Promise<ResultOf<Name>>
+}
+
+export type RunCommand = <Name extends CommandName>(name: Name, args: ArgsOf<Name>) => Promise<ResultOf<Name>>
+
+/** A base class with the methods of `ControllerCommands`, each of which calls `run`. */
+export const CommandMethods = class {
+  constructor(run: RunCommand) {
+    for (const name of Object.keys(COMMANDS) as CommandName[]) {
+      Object.assign(this, { [name]: (...args: ArgsOf<CommandName>) => run(name, args) })
+    }
+  }
+} as new (run: RunCommand) => ControllerCommands

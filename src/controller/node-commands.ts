@@ -1,0 +1,119 @@
+// The commands that concern a node rather than topics: its registration, its drain, its producer ids, and its view of the metadata.
+
+import { Level } from '../base/format-level.ts'
+import { firstProducerId } from '../base/producer-id-leap.ts'
+import * as json from '../protocol/json.ts'
+import {
+  type CommandResult,
+  commandResult,
+  type Decided,
+  defineCommand,
+  defineCustomCommand,
+  DONE,
+  failed,
+  notDone,
+  RESULT_FIELDS,
+} from './commands.ts'
+import type { BrokerImage } from './metadata/metadata-image.ts'
+import type { MetadataState } from './metadata/metadata-state.ts'
+
+/** Ids that one block holds, as in Kafka's ProducerIdsBlock. */
+const PRODUCER_ID_BLOCK = 1000
+const PRODUCER_IDS_PER_ERA = 1_000_000_000_000
+
+const brokerImage: json.Type<BrokerImage> = json.object({
+  nodeId: json.nodeId,
+  directoryId: json.string,
+  rack: json.nullable(json.string),
+  listeners: json.array(
+    json.object({ name: json.string, host: json.string, port: json.integer, securityProtocol: json.string }),
+  ),
+  raft: json.nullable(json.string),
+  http: json.nullable(json.string),
+})
+
+export const nodeCommands = {
+  /** Writes a record only if the node's addresses have changed. */
+  registerBroker: defineCommand({
+    since: Level.FIRST,
+    args: json.tuple(brokerImage),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: (state, [broker]) => decideRegistration(state, broker),
+  }),
+  /** A node that is draining leads no partitions. */
+  setDraining: defineCommand({
+    since: Level.FIRST,
+    args: json.tuple(json.nodeId, json.boolean),
+    result: commandResult,
+    refuse: (error) => error,
+    decide: (state, [nodeId, draining]) => {
+      if (!state.brokers.has(String(nodeId))) {
+        return { changes: [], response: failed('BROKER_NOT_AVAILABLE', `There is no node ${nodeId}.`) }
+      }
+      const same = state.draining.has(nodeId) === draining
+      return { changes: same ? [] : [{ type: 'draining', nodeId, draining }], response: DONE }
+    },
+  }),
+  /** Returns `count` ids from `first` on that were never assigned. `usedBelow`: another cluster has assigned the ids below it. */
+  allocateProducerIds: defineCommand({
+    since: Level.FIRST,
+    args: json.tuple(json.optional(json.object({ usedBelow: json.optional(json.number) }))),
+    result: json.object({ ...RESULT_FIELDS, first: json.number, count: json.integer }),
+    refuse: (error) => ({ ...error, first: -1, count: 0 }),
+    decide: ({ nextProducerId }, [{ usedBelow = 0 } = {}], { era }) => {
+      // Where loss was accepted, blocks may have been given of which this log knows nothing.
+      const first = firstProducerId(Math.max(nextProducerId, era * PRODUCER_IDS_PER_ERA), usedBelow)
+      return {
+        changes: [{ type: 'producerIds', next: first + PRODUCER_ID_BLOCK }],
+        response: { ...DONE, first, count: PRODUCER_ID_BLOCK },
+      }
+    },
+  }),
+  /** A read barrier: once it succeeds, the caller's image holds everything that was committed before the call. */
+  catchUp: defineCustomCommand({
+    since: Level.FIRST,
+    args: json.tuple(),
+    result: commandResult,
+    refuse: (error) => error,
+    run: async ({ machine }) => {
+      const outcome = await machine.read(() => DONE)
+      return outcome.kind === 'done' ? outcome.response : notDone(outcome)
+    },
+  }),
+}
+
+function decideRegistration(
+  { brokers, members, removedMembers }: MetadataState,
+  broker: BrokerImage,
+): Decided<CommandResult> {
+  if (removedMembers.has(broker.nodeId)) {
+    const response = failed('BROKER_ID_NOT_REGISTERED', `Node ${broker.nodeId} has been removed.`)
+    return { changes: [], response }
+  }
+  const known = brokers.get(String(broker.nodeId))
+  const member = members.get(broker.nodeId)
+  if (member !== undefined && member.directoryId !== broker.directoryId) {
+    return { changes: [], response: failed('DUPLICATE_BROKER_REGISTRATION', otherDirectory(broker)) }
+  }
+  const same = JSON.stringify(known) === JSON.stringify(canonical(broker))
+  return { changes: same ? [] : [{ type: 'broker', broker: canonical(broker) }], response: DONE }
+}
+
+/** Law R6: another directory is another replica, whatever the node is called. */
+function otherDirectory({ nodeId, directoryId }: BrokerImage): string {
+  return `Node ${nodeId} is registered with a data directory other than ${directoryId}; start it with its own directory.`
+}
+
+/** With the fields in one order, so that equal registrations compare equal. */
+function canonical(broker: BrokerImage): BrokerImage {
+  const { nodeId, directoryId, rack, listeners, raft, http } = broker
+  return {
+    nodeId,
+    directoryId,
+    rack,
+    listeners: listeners.map(({ name, host, port, securityProtocol }) => ({ name, host, port, securityProtocol })),
+    raft,
+    http,
+  }
+}
