@@ -13,8 +13,8 @@ import type {
 } from '../group-api.ts'
 import type { GroupHost } from '../group-host.ts'
 import type { GroupMetadata } from '../group-records.ts'
-import { ClassicGroup, failedJoin, failedSync } from './classic-group.ts'
-import { newMemberId } from './classic-member.ts'
+import { ClassicGroup } from './classic-group.ts'
+import { failedJoin, failedSync, newMemberId } from './classic-member.ts'
 import { Joins } from './join.ts'
 import { Memberships } from './membership.ts'
 import { type GroupWorld, Rebalancer } from './rebalance.ts'
@@ -43,8 +43,8 @@ export class ClassicGroups implements ClassicProtocol, GroupWorld {
   /** Starts the sessions of a group that was made from its record. A record with members but no leader asks for a rebalance. */
   resume(group: ClassicGroup): void {
     for (const member of group.members.values()) this.#rebalancer.touch(group, member)
-    if (group.leader !== null || group.members.size === 0) return
-    group.leader = group.members.keys().next().value ?? null
+    if (group.members.leader !== null || group.members.size === 0) return
+    group.members.electOldest()
     this.#rebalancer.prepare(group, 'the group was converted from the consumer protocol')
   }
 

@@ -1,7 +1,6 @@
 // A member of a classic group, as its coordinator knows it.
 
-import type { Random } from '../../env/env.ts'
-import type { Timer } from '../../env/env.ts'
+import type { Random, Timer } from '../../env/env.ts'
 import type { JoinGroupResponse, SyncGroupResponse } from '../group-api.ts'
 
 export interface GroupProtocol {
@@ -36,7 +35,7 @@ export class ClassicMember {
   /** In the member's order of preference. */
   protocols: readonly GroupProtocol[]
   assignment: Uint8Array
-  /** Answers the JoinGroup that waits for the next generation. Owned by the group, which counts them. */
+  /** Answers the JoinGroup that waits for the next generation. Owned by the roster, which counts them. */
   awaitingJoin: ((response: JoinGroupResponse) => void) | undefined
   /** Answers the SyncGroup that waits for the leader's assignment. */
   awaitingSync: ((response: SyncGroupResponse) => void) | undefined
@@ -63,6 +62,14 @@ export class ClassicMember {
   /** A member whose request waits here is alive as long as its connection is. */
   get waits(): boolean {
     return !this.isNew && (this.awaitingJoin !== undefined || this.awaitingSync !== undefined)
+  }
+
+  /** Responds to the waiting SyncGroup. False if there is none. */
+  answerSync(response: SyncGroupResponse): boolean {
+    const answer = this.awaitingSync
+    this.awaitingSync = undefined
+    answer?.(response)
+    return answer !== undefined
   }
 
   metadata(protocolName: string | null): Uint8Array {
@@ -97,4 +104,12 @@ export function newMemberId(prefix: string, random: Pick<Random, 'bytes'>): stri
   const hex = Buffer.from(bytes).toString('hex')
   const uuid = hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
   return `${prefix.slice(0, PREFIX_MAX)}-${uuid}`
+}
+
+export function failedJoin(memberId: string): Omit<JoinGroupResponse, 'errorCode'> {
+  return { generationId: -1, protocolName: null, leader: '', memberId, members: [] }
+}
+
+export function failedSync(): Omit<SyncGroupResponse, 'errorCode'> {
+  return { assignment: NO_BYTES }
 }

@@ -1,10 +1,9 @@
 // JoinGroup: new members, members that come back, static members that replace themselves. Rules after Kafka's
 // GroupMetadataManager (classicGroupJoin…).
 
-import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type ClassicGroup, failedJoin } from './classic-group.ts'
-import { ClassicMember, type GroupProtocol } from './classic-member.ts'
+import type { ClassicGroup } from './classic-group.ts'
+import { ClassicMember, failedJoin, type GroupProtocol } from './classic-member.ts'
 import type { GroupRequestContext, JoinGroupRequest, JoinGroupResponse } from '../group-api.ts'
 import { type GroupWorld, joined, type Rebalancer } from './rebalance.ts'
 
@@ -50,7 +49,7 @@ export class Joins {
         answer,
       }
       if (!this.#accepts(group, request.memberId)) {
-        group.remove(request.memberId)
+        group.members.remove(request.memberId)
         answer({ ...failedJoin(''), errorCode: ErrorCode.GROUP_MAX_SIZE_REACHED })
       } else if (hasTooLargeProtocols(request)) {
         answer({ ...failedJoin(request.memberId), errorCode: ErrorCode.MESSAGE_TOO_LARGE })
@@ -73,7 +72,7 @@ export class Joins {
       case 'Dead':
         return true
       case 'PreparingRebalance':
-        return member?.awaitingJoin !== undefined || group.awaitingJoins < max
+        return member?.awaitingJoin !== undefined || group.members.awaitingJoins < max
       case 'CompletingRebalance':
       case 'Stable':
         return member !== undefined || group.members.size < max
@@ -88,23 +87,21 @@ export class Joins {
       else this.#giveId(group, join, newId)
       return
     }
-    const oldId = group.staticMembers.get(groupInstanceId)
+    const oldId = group.members.staticIdOf(groupInstanceId)
     if (oldId === undefined) this.#add(group, join, newId)
     else this.#replaceStatic(group, join, { groupInstanceId, oldId, newId })
   }
 
   #giveId(group: ClassicGroup, join: Join, memberId: string): void {
     const timer = this.#world.timers.after(join.sessionTimeoutMs, () => {
-      if (group.pendingJoins.has(memberId)) this.#rebalancer.removePending(group, memberId)
+      if (group.members.isPending(memberId)) this.#rebalancer.removePending(group, memberId)
     })
-    group.pendingJoins.set(memberId, timer)
+    group.members.addPending(memberId, timer)
     join.answer({ ...failedJoin(memberId), errorCode: ErrorCode.MEMBER_ID_REQUIRED })
   }
 
   #add(group: ClassicGroup, join: Join, memberId: string): void {
     const { request, context } = join
-    group.pendingJoins.get(memberId)?.cancel()
-    group.pendingJoins.delete(memberId)
     const member = new ClassicMember({
       ...join,
       memberId,
@@ -124,14 +121,13 @@ export class Joins {
 
   #joinAgain(group: ClassicGroup, join: Join): void {
     const { memberId, groupInstanceId } = join.request
-    if (group.pendingJoins.has(memberId)) {
+    if (group.members.isPending(memberId)) {
       if (groupInstanceId === null) return this.#add(group, join, memberId)
       return this.#fail(join, ErrorCode.UNKNOWN_MEMBER_ID)
     }
-    const error = group.checkMember(memberId, groupInstanceId)
+    const error = group.members.check(memberId, groupInstanceId)
     if (error !== ErrorCode.NONE) return this.#fail(join, error)
-    const member = group.members.get(memberId)
-    assert(member !== undefined, () => `group ${group.groupId} has no member ${memberId}`)
+    const member = group.members.require(memberId)
     switch (group.state) {
       case 'PreparingRebalance':
         return this.#update(group, member, join, 'a member rejoined')
@@ -141,7 +137,7 @@ export class Joins {
         return this.#update(group, member, join, 'a member changed its metadata')
       case 'Stable':
         // A leader that joins again wants to assign anew.
-        if (!group.isLeader(memberId) && member.matches(join.protocols)) {
+        if (!group.members.isLeader(memberId) && member.matches(join.protocols)) {
           return join.answer(joined(group, memberId))
         }
         return this.#update(group, member, join, 'the leader, or a member with changed metadata, rejoined')
@@ -152,7 +148,7 @@ export class Joins {
   }
 
   #update(group: ClassicGroup, member: ClassicMember, join: Join, reason: string): void {
-    group.update(member, join, join.answer)
+    group.members.update(member, join, join.answer)
     this.#rebalancer.rebalanceOrComplete(group, reason)
   }
 
@@ -165,29 +161,31 @@ export class Joins {
     join: Join,
     ids: { readonly groupInstanceId: string; readonly oldId: string; readonly newId: string },
   ): void {
-    const leaderBefore = group.leader ?? ''
-    const old = group.members.get(ids.oldId)!
+    const leaderBefore = group.members.leader ?? ''
+    const old = group.members.require(ids.oldId)
     const { clientId, clientHost } = join.context
     const successor = { memberId: ids.newId, clientId, clientHost }
-    const member = group.replaceStatic(ids.groupInstanceId, ids.oldId, successor)
-    group.update(member, join, join.answer)
+    const member = group.members.replaceStatic(ids.groupInstanceId, ids.oldId, successor)
+    group.members.update(member, join, join.answer)
     this.#rebalancer.touch(group, member)
     // Kafka keeps the assignment even if the topics have changed, and then nobody reads the partitions of a dropped or an added topic.
     const keepsAssignment =
-      group.state === 'Stable' && group.protocolName === group.selectProtocol() && !group.differInTopics(old, member)
+      group.state === 'Stable' &&
+      group.protocolName === group.members.selectProtocol() &&
+      !group.differInTopics(old, member)
     if (keepsAssignment) {
       void this.#world.persist(group, group.toMetadata()).then((error) => {
         // A generation that was formed meanwhile has answered it, and it goes on under its new id.
         if (member.awaitingJoin !== join.answer) return
         if (error === ErrorCode.NONE) {
-          group.answerJoin(member, this.#keptAssignment(group, join, ids.newId, leaderBefore))
+          group.members.answerJoin(member, this.#keptAssignment(group, join, ids.newId, leaderBefore))
           return
         }
-        group.answerJoin(member, { ...failedJoin(''), errorCode: error })
+        group.members.answerJoin(member, { ...failedJoin(''), errorCode: error })
         // Who joined meanwhile may support only what the member says of itself now.
         if (!group.is('Stable')) return
-        group.update(member, old, undefined)
-        const restored = group.replaceStatic(ids.groupInstanceId, ids.newId, old)
+        group.members.update(member, old, undefined)
+        const restored = group.members.replaceStatic(ids.groupInstanceId, ids.newId, old)
         this.#rebalancer.touch(group, restored)
       })
     } else if (group.is('Stable', 'CompletingRebalance')) {
@@ -200,7 +198,7 @@ export class Joins {
   /** The group goes on without a rebalance: the member must not take itself for a leader that has to assign. */
   #keptAssignment(group: ClassicGroup, { context }: Join, memberId: string, leaderBefore: string): JoinGroupResponse {
     if (context.apiVersion >= SKIP_ASSIGNMENT_SINCE) {
-      return { ...joined(group, memberId), skipAssignment: group.isLeader(memberId) }
+      return { ...joined(group, memberId), skipAssignment: group.members.isLeader(memberId) }
     }
     return { ...joined(group, memberId), leader: leaderBefore, members: [] }
   }

@@ -1,9 +1,8 @@
 // SyncGroup, Heartbeat and LeaveGroup. Rules after Kafka's GroupMetadataManager (classicGroupSync and so on).
 
-import { assert } from '../../base/assert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type ClassicGroup, failedSync } from './classic-group.ts'
-import { NO_BYTES } from './classic-member.ts'
+import type { ClassicGroup } from './classic-group.ts'
+import { failedSync, NO_BYTES } from './classic-member.ts'
 import type { LeavingMember, LeftMember } from '../group.ts'
 import type { HeartbeatRequest, SyncGroupRequest, SyncGroupResponse } from '../group-api.ts'
 import type { GroupWorld, Rebalancer } from './rebalance.ts'
@@ -22,8 +21,7 @@ export class Memberships {
     const errorCode = this.#checkSync(group, request)
     if (errorCode !== ErrorCode.NONE) return Promise.resolve({ ...failedSync(), errorCode })
     const { memberId } = request
-    const member = group.members.get(memberId)
-    assert(member !== undefined, () => `group ${group.groupId} has no member ${memberId}`)
+    const member = group.members.require(memberId)
     this.#rebalancer.synced(group, memberId)
     if (group.state === 'Stable') {
       const { protocolType, protocolName } = group
@@ -32,9 +30,9 @@ export class Memberships {
     }
     return new Promise((answer) => {
       // A repeated request takes the place of the one before, which nobody waits for any more.
-      group.answerSync(member, { ...failedSync(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
+      member.answerSync({ ...failedSync(), errorCode: ErrorCode.REBALANCE_IN_PROGRESS })
       member.awaitingSync = answer
-      if (group.isLeader(memberId) && group.assignedGeneration !== group.generation) {
+      if (group.members.isLeader(memberId) && group.assignedGeneration !== group.generation) {
         this.#takeAssignment(group, request)
       }
     })
@@ -42,7 +40,7 @@ export class Memberships {
 
   #checkSync(group: ClassicGroup, request: SyncGroupRequest): ErrorCode {
     if (group.state === 'Empty') return ErrorCode.UNKNOWN_MEMBER_ID
-    const error = group.checkMember(request.memberId, request.groupInstanceId)
+    const error = group.members.check(request.memberId, request.groupInstanceId)
     if (error !== ErrorCode.NONE) return error
     if (request.generationId !== group.generation) return ErrorCode.ILLEGAL_GENERATION
     const { protocolType, protocolName } = request
@@ -58,7 +56,7 @@ export class Memberships {
 
   #takeAssignment(group: ClassicGroup, request: SyncGroupRequest): void {
     const assignments = new Map<string, Uint8Array>()
-    for (const memberId of group.members.keys()) assignments.set(memberId, NO_BYTES)
+    for (const { memberId } of group.members.values()) assignments.set(memberId, NO_BYTES)
     for (const { memberId, assignment } of request.assignments) {
       if (assignments.has(memberId)) assignments.set(memberId, assignment.slice())
     }
@@ -78,11 +76,10 @@ export class Memberships {
 
   heartbeat(group: ClassicGroup, request: HeartbeatRequest): ErrorCode {
     const { memberId, groupInstanceId, generationId } = request
-    const error = group.checkMember(memberId, groupInstanceId)
+    const error = group.members.check(memberId, groupInstanceId)
     if (error !== ErrorCode.NONE) return error
     if (generationId !== group.generation) return ErrorCode.ILLEGAL_GENERATION
-    const member = group.members.get(memberId)
-    assert(member !== undefined, () => `group ${group.groupId} has no member ${memberId}`)
+    const member = group.members.require(memberId)
     this.#rebalancer.touch(group, member)
     return group.state === 'PreparingRebalance' ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE
   }
@@ -106,17 +103,16 @@ export class Memberships {
   }
 
   #leaveOne(group: ClassicGroup, memberId: string, groupInstanceId: string | null): ErrorCode {
-    if (group.pendingJoins.has(memberId)) {
-      group.remove(memberId)
+    if (group.members.isPending(memberId)) {
+      group.members.remove(memberId)
       return ErrorCode.NONE
     }
-    const staticId = groupInstanceId === null ? undefined : group.staticMembers.get(groupInstanceId)
+    const staticId = groupInstanceId === null ? undefined : group.members.staticIdOf(groupInstanceId)
     const leavingId = memberId === '' ? staticId : memberId
     if (leavingId === undefined) return ErrorCode.UNKNOWN_MEMBER_ID
-    const error = group.checkMember(leavingId, groupInstanceId)
+    const error = group.members.check(leavingId, groupInstanceId)
     if (error !== ErrorCode.NONE) return error
-    const member = group.members.get(leavingId)
-    assert(member !== undefined, () => `group ${group.groupId} has no member ${leavingId}`)
+    const member = group.members.require(leavingId)
     this.#rebalancer.dismiss(group, member)
     return ErrorCode.NONE
   }

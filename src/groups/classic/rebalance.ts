@@ -4,8 +4,8 @@
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import type { Clock, Logger, Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type ClassicGroup, failedJoin, failedSync } from './classic-group.ts'
-import { type ClassicMember, NO_BYTES } from './classic-member.ts'
+import type { ClassicGroup } from './classic-group.ts'
+import { type ClassicMember, failedJoin, failedSync, NO_BYTES } from './classic-member.ts'
 import type { JoinGroupResponse } from '../group-api.ts'
 import type { GroupMetadata } from '../group-records.ts'
 
@@ -45,24 +45,24 @@ export class Rebalancer {
       this.resetAssignment(group, ErrorCode.REBALANCE_IN_PROGRESS)
     }
     this.#stopSyncTimer(group)
-    group.pendingSyncs.clear()
+    group.members.pendingSyncs.clear()
     const initial = group.state === 'Empty'
     group.transitionTo('PreparingRebalance', this.#world.clock.nowMs())
     this.#world.log.debug('group rebalances', { group: group.groupId, generation: group.generation, reason })
     if (initial) {
       const delayMs = this.#world.configs()['group.initial.rebalance.delay.ms']
-      this.#delayInitial(group, delayMs, Math.max(group.rebalanceTimeoutMs - delayMs, 0))
-    } else if (group.hasAllMembersJoined) {
+      this.#delayInitial(group, delayMs, Math.max(group.members.rebalanceTimeoutMs - delayMs, 0))
+    } else if (group.members.haveAllJoined) {
       this.complete(group)
     } else {
-      this.#setJoinTimer(group, group.rebalanceTimeoutMs, () => this.complete(group))
+      this.#setJoinTimer(group, group.members.rebalanceTimeoutMs, () => this.complete(group))
     }
   }
 
   /** After a change of the members while they join. The initial delay is never cut short. */
   completeIfJoined(group: ClassicGroup): void {
     if (group.state !== 'PreparingRebalance' || group.previousState === 'Empty') return
-    if (group.hasAllMembersJoined) this.complete(group)
+    if (group.members.haveAllJoined) this.complete(group)
   }
 
   /** The join phase ends: those who did not join are dropped, the others get their generation. */
@@ -76,8 +76,8 @@ export class Rebalancer {
         this.dismiss(group, member)
       }
     }
-    if (!group.electJoinedLeader() && group.members.size > 0) {
-      this.#setJoinTimer(group, group.rebalanceTimeoutMs, () => this.complete(group))
+    if (!group.members.electJoinedLeader() && group.members.size > 0) {
+      this.#setJoinTimer(group, group.members.rebalanceTimeoutMs, () => this.complete(group))
       return
     }
     group.nextGeneration(this.#world.clock.nowMs())
@@ -98,13 +98,13 @@ export class Rebalancer {
 
   #answerJoins(group: ClassicGroup): void {
     for (const member of group.members.values()) {
-      group.pendingSyncs.add(member.memberId)
-      group.answerJoin(member, joined(group, member.memberId))
+      group.members.pendingSyncs.add(member.memberId)
+      group.members.answerJoin(member, joined(group, member.memberId))
       member.isNew = false
       this.touch(group, member)
     }
     const { generation } = group
-    const timeoutMs = clampMs(group.rebalanceTimeoutMs)
+    const timeoutMs = clampMs(group.members.rebalanceTimeoutMs)
     group.syncTimer = this.#world.timers.after(timeoutMs, () => this.#expireSyncs(group, generation))
   }
 
@@ -112,8 +112,8 @@ export class Rebalancer {
   #expireSyncs(group: ClassicGroup, generation: number): void {
     group.syncTimer = undefined
     if (group.generation !== generation) return
-    if (!group.is('CompletingRebalance', 'Stable') || group.pendingSyncs.size === 0) return
-    for (const memberId of group.pendingSyncs) {
+    if (!group.is('CompletingRebalance', 'Stable') || group.members.pendingSyncs.size === 0) return
+    for (const memberId of group.members.pendingSyncs) {
       const member = group.members.get(memberId)
       if (member !== undefined) this.dismiss(group, member)
     }
@@ -122,8 +122,8 @@ export class Rebalancer {
 
   /** The member asked for its assignment. */
   synced(group: ClassicGroup, memberId: string): void {
-    group.pendingSyncs.delete(memberId)
-    if (group.pendingSyncs.size === 0) this.#stopSyncTimer(group)
+    group.members.pendingSyncs.delete(memberId)
+    if (group.members.pendingSyncs.size === 0) this.#stopSyncTimer(group)
   }
 
   /** Everyone in the group gets the assignment that was committed, and the group is stable. */
@@ -146,7 +146,7 @@ export class Rebalancer {
     const named =
       errorCode === ErrorCode.NONE ? { protocolType: group.protocolType, protocolName: group.protocolName } : {}
     const response = { errorCode, ...named, assignment: member.assignment }
-    if (group.answerSync(member, response)) this.touch(group, member)
+    if (member.answerSync(response)) this.touch(group, member)
   }
 
   /** The member showed that it is alive: its session starts anew. */
@@ -193,21 +193,21 @@ export class Rebalancer {
 
   /** An id was given out and not used in time, or given back. */
   removePending(group: ClassicGroup, memberId: string): void {
-    group.remove(memberId)
+    group.members.remove(memberId)
     this.#completeWithoutDelay(group)
     this.#world.released(group)
   }
 
   #completeWithoutDelay(group: ClassicGroup): void {
-    if (group.state === 'PreparingRebalance' && group.hasAllMembersJoined) this.complete(group)
+    if (group.state === 'PreparingRebalance' && group.members.haveAllJoined) this.complete(group)
   }
 
   /** Takes a member out. Whoever waits in its name is told that it is unknown. */
   dismiss(group: ClassicGroup, member: ClassicMember): void {
     const errorCode = ErrorCode.UNKNOWN_MEMBER_ID
-    group.answerJoin(member, { ...failedJoin(''), errorCode })
-    group.answerSync(member, { ...failedSync(), errorCode })
-    group.remove(member.memberId)
+    group.members.answerJoin(member, { ...failedJoin(''), errorCode })
+    member.answerSync({ ...failedSync(), errorCode })
+    group.members.remove(member.memberId)
   }
 
   #delayInitial(group: ClassicGroup, delayMs: number, remainingMs: number): void {
@@ -244,9 +244,9 @@ export function joined(group: ClassicGroup, memberId: string): JoinGroupResponse
     generationId: group.generation,
     protocolType: group.protocolType,
     protocolName: group.protocolName,
-    leader: group.leader ?? '',
+    leader: group.members.leader ?? '',
     memberId,
-    members: group.isLeader(memberId) ? group.joinedMembers() : [],
+    members: group.members.isLeader(memberId) ? group.joinedMembers() : [],
   }
 }
 

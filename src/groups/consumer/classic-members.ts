@@ -3,8 +3,8 @@
 
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { consumerProtocolSubscription } from '../../protocol/persisted/consumer-protocol.ts'
-import { ClassicGroup, CONSUMER_PROTOCOL_TYPE, failedJoin, failedSync } from '../classic/classic-group.ts'
-import { NO_BYTES } from '../classic/classic-member.ts'
+import { ClassicGroup, CONSUMER_PROTOCOL_TYPE } from '../classic/classic-group.ts'
+import { failedJoin, failedSync, NO_BYTES } from '../classic/classic-member.ts'
 import { hasTooLargeProtocols, MEMBER_ID_REQUIRED_SINCE } from '../classic/join.ts'
 import type { ClassicProtocol, LeaveResult, LeavingMember } from '../group.ts'
 import type {
