@@ -281,7 +281,7 @@ export class LocalStore implements Store {
     // Without an accepted one, a journaled tombstone belongs to a creation that is still queued.
     if (!this.#tombstones.delete(id)) return
     this.#state.tombstones.delete(id)
-    for (const log of this.#dropping) if (log.id === id) log.cancelTombstone()
+    for (const log of this.#dropping) if (log.id === id) log.queue.cancelTombstone()
   }
 
   #checkTombstone(id: LogId, tombstone: StoredHardState | undefined): void {
@@ -337,7 +337,7 @@ export class LocalStore implements Store {
     // What was written counts, and the journal is at rest, once its extents are in there.
     await this.flush()
     await this.#maintenance.sealIndexes(untilMs)
-    for (const log of this.#logs.values()) log.shut('the store was closed')
+    for (const log of this.#logs.values()) log.lifecycle.close('the store was closed')
     for (const [log, snapshots] of this.#snapshots) {
       await snapshots.idle()
       await log.txnIndex.idle()
@@ -397,7 +397,7 @@ export class LocalStore implements Store {
         unqueued: (bytes) => this.#space.unqueued(bytes),
         journalFull: (bytes) => this.#maintenance.ensureRoom(bytes),
         filesMayFollow: (log) => {
-          if (log.dropJournaled) this.#forget(log)
+          if (log.lifecycle.isDropJournaled) this.#forget(log)
           this.#logFiles.mayFollow(log, () => this.#otherWrites(log))
           this.#repairs.changed(log)
         },

@@ -97,7 +97,7 @@ export class Writebacks {
   start(): void {
     for (const log of this.#queued) {
       if (!this.#mayBegin()) break
-      if (log.state.tail.length === 0 || log.dropped) {
+      if (log.state.tail.length === 0 || log.lifecycle.isDropped) {
         this.#queued.delete(log)
         this.#notify(log)
       } else if (this.#deps.files.canWriteBack(log)) {
@@ -205,7 +205,7 @@ export class Writebacks {
     const nowMs = clock.monotonicMs()
     const dirty = [...logs()].filter((log) => log.state.tailBytes > 0)
     // The same sum as the timer's: a difference may round the other way, and cost a whole further interval.
-    const idle = dirty.filter((log) => log.lastCommitMs + options.idleWritebackMs <= nowMs)
+    const idle = dirty.filter((log) => log.durableState.lastCommitMs + options.idleWritebackMs <= nowMs)
     const chosen = this.#ranked(idle).slice(0, IDLE_WRITEBACKS_MAX)
     for (const log of chosen) this.#queued.add(log)
     if (chosen.length < dirty.length) this.#armIdleTimer()

@@ -59,7 +59,7 @@ export class CommitGroup {
 
   touch(log: Log): LogCommit {
     if (this.#current?.log === log) return this.#current
-    log.beginCommit()
+    log.durableState.beginCommit()
     this.#current = {
       log,
       cuts: undefined,

@@ -177,7 +177,7 @@ export class Committer {
     switch (op.kind) {
       case 'create':
         group.add(log, log.state.createRecord)
-        log.noteCreateJournaled()
+        log.lifecycle.createJournaled()
         if (op.hasTombstone) this.#addHardState(group, log)
         return
       case 'append':
@@ -208,7 +208,7 @@ export class Committer {
         }
         group.add(log, { type: 'drop', incarnation })
         this.#filesFollow(group, log)
-        log.noteDropJournaled()
+        log.lifecycle.dropJournaled()
         return
       case 'marker':
         group.markers.push(op.reached)
@@ -314,7 +314,7 @@ export class Committer {
   }
 
   #takeHardState(group: CommitGroup, log: Log): void {
-    if (log.queue.hardState === undefined || !log.created) return
+    if (log.queue.hardState === undefined || !log.lifecycle.isCreateJournaled) return
     if (this.#hasPlace(group, log, [RECORD_BYTES_MAX, 0])) this.#addHardState(group, log)
   }
 
@@ -364,7 +364,7 @@ export class Committer {
   #settle(group: CommitGroup): void {
     const nowMs = this.#clock.monotonicMs()
     for (const commit of group.commits) {
-      commit.log.endCommit(commit, nowMs)
+      commit.log.durableState.endCommit(commit, nowMs)
       if (commit.changesFiles) this.#hooks.filesMayFollow(commit.log)
     }
     for (const reached of group.markers) reached()

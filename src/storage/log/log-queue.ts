@@ -71,6 +71,11 @@ export class LogQueue {
     for (const op of [...appends, ...this.takeAll()]) this.push(op)
   }
 
+  /** A drop that is still queued will leave no tombstone. */
+  cancelTombstone(): void {
+    for (const op of this) if (op.kind === 'drop') op.tombstone = undefined
+  }
+
   /** The accepted hard state, until it is journaled. It may overtake the changes. */
   get hardState(): StoredHardState | undefined {
     return this.#hardState

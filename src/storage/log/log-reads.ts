@@ -27,7 +27,7 @@ export class LogReads {
   }
 
   read(log: Log, request: ReadRequest): StoredBytes | Promise<StoredBytes> {
-    if (log.dropped) throw new StoreError('closed', `log ${log.id} was dropped`)
+    log.lifecycle.checkNotDropped()
     const { from } = request
     if (from < log.logStart || from > log.end.offset) {
       throw new StoreError(
@@ -69,7 +69,7 @@ export class LogReads {
         found = await this.#seekIn(log, segment, timestampMs)
         if (found !== undefined || log.truncations !== truncations) break
       }
-      if (log.dropped) throw new StoreError('closed', `log ${log.id} was dropped`)
+      log.lifecycle.checkNotDropped()
       if (log.truncations !== truncations) continue
       if (found === undefined || found >= memoryFrom) found = inMemory
       if (found === undefined || found >= below) return undefined
@@ -86,7 +86,8 @@ export class LogReads {
   ): Promise<Offset | undefined> {
     const { truncations } = log
     const isCut = cutSince(log, segment)
-    const changed = (): boolean => log.truncations !== truncations || log.dropped || segment.endOffset <= log.localStart
+    const changed = (): boolean =>
+      log.truncations !== truncations || log.lifecycle.isDropped || segment.endOffset <= log.localStart
     const known = log.damages.ofSegment(segment.baseOffset)
     // What lies below the local start is healed by nobody, and in nobody's way.
     if (known !== undefined && known.to > log.localStart) throw damaged(log, known)
@@ -243,10 +244,10 @@ export class LogReads {
         return offset < log.localStart || offset >= log.cleanBelow ? undefined : log.epochs.epochAt(offset)
       },
     })
-    if (found === undefined || log.truncations !== truncations || log.dropped) return undefined
+    if (found === undefined || log.truncations !== truncations || log.lifecycle.isDropped) return undefined
     // Part of what was looked through is not there any more, and others may be in its place.
     if (isCut()) return undefined
-    log.noteDamage(found)
+    log.damages.report(found, log.cleanBelow)
     return found
   }
 
@@ -286,7 +287,7 @@ export function indexed(log: Log, segment: Pick<SegmentState, 'baseOffset' | 'by
 function changedSince(log: Log, segment: SegmentState, from: Offset): () => boolean {
   const { truncations } = log
   const isCut = cutSince(log, segment)
-  return () => log.truncations !== truncations || isCut() || log.dropped || from < log.localStart
+  return () => log.truncations !== truncations || isCut() || log.lifecycle.isDropped || from < log.localStart
 }
 
 /** Tells whether a truncation that was accepted before the call has reached the segment's file since. */

@@ -1,5 +1,5 @@
 // One log as its users see it: the accepted state, which moves at once, and the queue of changes that the committer takes
-// into the journal. The journaled state is beside it (`state`, see log-state.ts) and lags behind.
+// into the journal. The journaled state is beside it (`state`, see log-state.ts) and lags behind; `durableState` lags further.
 //
 // Invariant: accepted state = journaled state + direct writes (`files`) + `queue`, applied in order.
 
@@ -12,14 +12,13 @@ import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary } from '../../records/batch-header.ts'
 import { AcceptedStarts } from './accepted-starts.ts'
 import { splitBatches } from './append-parts.ts'
-import { copyEpochs, type LogState, type SegmentState } from '../journal/log-state.ts'
-import type { LogCommit } from '../journal/commit-group.ts'
+import { copyEpochs, type LogState } from '../journal/log-state.ts'
 import { FileWork } from '../segments/file-work.ts'
 import type { QueuedOp, Replacement } from './log-op.ts'
 import { LogQueue } from './log-queue.ts'
-import type { SegmentDamage } from '../recovery/find-damage.ts'
 import { checkContiguous, checkCut, checkInstall } from './log-checks.ts'
-import { DurableEnd } from './durable-end.ts'
+import { DurableState } from './durable-state.ts'
+import { LogLifecycle } from './log-lifecycle.ts'
 import { LogDamage } from '../recovery/log-damage.ts'
 import { positionBelow } from './position-below.ts'
 import { hasVoters } from '../journal/raft-fields.ts'
@@ -27,21 +26,20 @@ import type { LogOwner } from './log-owner.ts'
 import type { LogReads } from './log-reads.ts'
 import { priorityOfAppend } from '../directory/space.ts'
 import type { LogTail } from '../cache/log-tail.ts'
-import {
-  StoreError,
-  type AppendOptions,
-  type Damage,
-  type LogPriority,
-  type StoredHardState,
-  type StoredInstall,
-  type LogConfig,
-  type ReadRequest,
-  type SegmentInfo,
-  type SegmentRange,
-  type SegmentRewriter,
-  type Snapshots,
-  type StoredBytes,
-  type StoredLog,
+import type {
+  AppendOptions,
+  Damage,
+  LogPriority,
+  StoredHardState,
+  StoredInstall,
+  LogConfig,
+  ReadRequest,
+  SegmentInfo,
+  SegmentRange,
+  SegmentRewriter,
+  Snapshots,
+  StoredBytes,
+  StoredLog,
 } from '../store.ts'
 import type { TxnIndexFiles } from '../indexes/txnindex-files.ts'
 
@@ -53,6 +51,8 @@ export class Log implements StoredLog {
   readonly tail: LogTail
   readonly queue = new LogQueue()
   readonly files = new FileWork()
+  readonly lifecycle: LogLifecycle
+  readonly durableState: DurableState
   readonly damages: LogDamage
   readonly snapshots: Snapshots
   readonly txnIndex: TxnIndexFiles
@@ -63,17 +63,6 @@ export class Log implements StoredLog {
   #epochs: EpochTable
   readonly #starts: AcceptedStarts
   #hardState: StoredHardState
-  #durableHardState: StoredHardState
-  #closed: string | undefined
-  #revision = 0
-  readonly #durableEnd: DurableEnd
-  /** Records of this log are in the frame that is being written. */
-  #isCommitting = false
-  #lastCommitMs = 0
-  #created: boolean
-  #drop: 'accepted' | 'journaled' | undefined
-  /** The next incarnation of the id, whose creation waits for this one's drop. */
-  #successor: Log | undefined
   #truncations = 0
 
   constructor(
@@ -97,12 +86,11 @@ export class Log implements StoredLog {
     this.#reads = deps.reads
     this.#config = state.config
     this.#end = state.end
-    this.#durableEnd = new DurableEnd(state.end)
+    this.durableState = new DurableState(state.end, state.hardState)
     this.#epochs = copyEpochs(state.epochs)
     this.#starts = new AcceptedStarts(state)
     this.#hardState = state.hardState
-    this.#durableHardState = state.hardState
-    this.#created = deps.created
+    this.lifecycle = new LogLifecycle(state.id, deps.created)
     this.damages = new LogDamage(this.#starts)
     this.snapshots = deps.snapshots(this, deps.path)
     this.txnIndex = deps.txnIndex
@@ -133,7 +121,7 @@ export class Log implements StoredLog {
   }
 
   get durable(): Position {
-    return this.#durableEnd.position
+    return this.durableState.position
   }
 
   get epochs(): EpochTable {
@@ -149,7 +137,7 @@ export class Log implements StoredLog {
   }
 
   get durableHardState(): StoredHardState {
-    return this.#durableHardState
+    return this.durableState.hardState
   }
 
   get config(): LogConfig {
@@ -168,7 +156,7 @@ export class Log implements StoredLog {
   }
 
   saveHardState(state: StoredHardState): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     const { term, votedFor, suspect } = state
     // Voters cannot change below that level, so the floor protects nothing there.
     this.#hardState = this.#host.level() >= Level.MEMBERSHIP ? state : { term, votedFor, suspect }
@@ -177,7 +165,7 @@ export class Log implements StoredLog {
   }
 
   startEpoch(epoch: LeaderEpoch, voters?: VoterSet): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     assert(epoch > this.#epochs.last, () => `epoch ${epoch} after ${this.#epochs.last}`)
     if (voters !== undefined) this.#checkVoters()
     const entry = epochStartOf({ epoch, start: this.#end.offset, voters })
@@ -191,7 +179,7 @@ export class Log implements StoredLog {
     summary: readonly BatchSummary[],
     { checked = false, replicated = false }: AppendOptions = {},
   ): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     checkContiguous(this, batches, summary)
     const priority = priorityOfAppend(this.priority, batches)
     this.#host.admit(batches.length, priority, replicated ? 'replicated' : 'new')
@@ -210,7 +198,7 @@ export class Log implements StoredLog {
   }
 
   truncate(to: Position): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     checkCut(this, to)
     this.#epochs.truncate(to)
     const after = { epoch: this.#epochs.last, offset: to.offset }
@@ -218,12 +206,12 @@ export class Log implements StoredLog {
     this.#truncations++
     this.tail.truncate(to.offset)
     this.damages.truncate(to.offset)
-    this.#durableEnd.cut(positionBelow(this.#epochs, after))
+    this.durableState.cut(positionBelow(this.#epochs, after))
     this.#push({ kind: 'truncate', to, keptBytes: undefined, after, cut: true })
   }
 
   install(to: StoredInstall): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     checkInstall(to)
     if (hasVoters(to.epochs)) this.#checkVoters()
     this.damages.clear()
@@ -235,14 +223,14 @@ export class Log implements StoredLog {
     this.#end = { epoch: this.#epochs.last, offset: begin }
     this.#truncations++
     this.tail.clear()
-    this.#durableEnd.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
+    this.durableState.cut({ epoch: NO_EPOCH, offset: asOffset(0) })
     const discarded = this.txnIndex.discard()
     if (this.txnIndex.isDiscarding) void discarded.then(() => this.#host.wake(this))
     this.#push({ kind: 'install', to, after: this.#end, cut: true })
   }
 
   advanceLogStart(offset: Offset): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     assert(offset <= this.#end.offset, () => `log start ${offset} above the end ${this.#end.offset}`)
     if (offset <= this.logStart) return
     this.#starts.advance(offset)
@@ -251,7 +239,7 @@ export class Log implements StoredLog {
   }
 
   release(to: Offset): void {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     assert(to <= this.#end.offset, () => `release up to ${to}, above the end ${this.#end.offset}`)
     if (to <= this.localStart) return
     this.#checkReleases()
@@ -269,7 +257,7 @@ export class Log implements StoredLog {
   }
 
   async repair(batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset> {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     return this.#host.repair(this, batches, summary)
   }
 
@@ -278,33 +266,27 @@ export class Log implements StoredLog {
   }
 
   async rewriteSegments(range: SegmentRange): Promise<SegmentRewriter | undefined> {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     return this.#host.rewrite(this, range)
-  }
-
-  /** Of a file that takes the place of this segment: no other attempt has it. */
-  nextRevision(first: SegmentState): number {
-    this.#revision = Math.max(this.#revision, first.revision) + 1
-    return this.#revision
   }
 
   /** Resolves to whether it came to count, once its file is in its place. */
   replaceSegments(replacement: Replacement): Promise<boolean> {
-    if (this.#closed !== undefined) return Promise.resolve(false)
+    if (this.lifecycle.isClosed) return Promise.resolve(false)
     return new Promise((done) => this.#push({ kind: 'replace', ...replacement, done }))
   }
 
   onDurable(listener: (durable: Position) => void): void {
-    this.#durableEnd.listen(listener)
+    this.durableState.listen(listener)
   }
 
   read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     return this.#reads.read(this, request)
   }
 
   async seekTimestamp(timestampMs: number, below: Offset): Promise<Offset | undefined> {
-    this.#checkUsable()
+    this.lifecycle.checkOpen()
     return this.#reads.seekTimestamp(this, timestampMs, below)
   }
 
@@ -314,25 +296,6 @@ export class Log implements StoredLog {
 
   roll(): void {
     this.#host.roll(this)
-  }
-
-  beginCommit(): void {
-    assert(!this.#isCommitting, 'a log takes part in a group commit once')
-    this.#isCommitting = true
-  }
-
-  /** The frame is durable. */
-  endCommit({ cuts, last, hardState }: LogCommit, nowMs: number): void {
-    this.#isCommitting = false
-    this.#lastCommitMs = nowMs
-    if (hardState !== undefined) this.#durableHardState = hardState
-    if (cuts !== undefined) for (const cut of cuts) this.#durableEnd.reached(cut)
-    if (last !== undefined) this.#durableEnd.reached(last)
-    else if (cuts === undefined && hardState !== undefined) this.#durableEnd.notify()
-  }
-
-  get lastCommitMs(): number {
-    return this.#lastCommitMs
   }
 
   /** Grows with every truncation, install and swap of a file. A read that overlapped one starts over. */
@@ -346,37 +309,10 @@ export class Log implements StoredLog {
 
   /** `predecessor`: the id's last incarnation, if its drop is not durable yet. */
   enqueueCreate(predecessor: Log | undefined, tombstone: StoredHardState | undefined): void {
-    if (predecessor !== undefined) predecessor.#successor = this
-    const isFree = (): boolean => predecessor === undefined || predecessor.dropJournaled
+    predecessor?.lifecycle.onDropJournaled(() => this.#host.wake(this))
+    const isFree = (): boolean => predecessor === undefined || predecessor.lifecycle.isDropJournaled
     this.#push({ kind: 'create', isFree, hasTombstone: tombstone !== undefined })
     if (tombstone !== undefined) this.saveHardState(tombstone)
-  }
-
-  /** Whether its creation is journaled. */
-  get created(): boolean {
-    return this.#created
-  }
-
-  noteCreateJournaled(): void {
-    this.#created = true
-  }
-
-  get dropped(): boolean {
-    return this.#drop !== undefined
-  }
-
-  get dropJournaled(): boolean {
-    return this.#drop === 'journaled'
-  }
-
-  noteDropJournaled(): void {
-    this.#drop = 'journaled'
-    if (this.#successor !== undefined) this.#host.wake(this.#successor)
-  }
-
-  /** No further call is served. */
-  shut(why: string): void {
-    this.#closed = why
   }
 
   /**
@@ -384,7 +320,7 @@ export class Log implements StoredLog {
    * wait for the drop instead.
    */
   enqueueDrop(tombstone: StoredHardState | undefined): void {
-    this.#drop = 'accepted'
+    this.lifecycle.dropAccepted()
     this.tail.clear()
     const waiting = this.queue.takeAll()
     for (const op of waiting) {
@@ -394,12 +330,6 @@ export class Log implements StoredLog {
     }
     this.#push({ kind: 'drop', tombstone })
     for (const op of waiting) if (op.kind === 'marker') this.queue.push(op)
-    this.shut(`log ${this.id} was dropped`)
-  }
-
-  /** Its drop, if that is still queued, leaves no tombstone. */
-  cancelTombstone(): void {
-    for (const op of this.queue) if (op.kind === 'drop') op.tombstone = undefined
   }
 
   settled(): Promise<void> {
@@ -411,16 +341,7 @@ export class Log implements StoredLog {
   get unsettled(): boolean {
     const { queue, files } = this
     const isQueued = queue.first !== undefined || queue.hardState !== undefined
-    return isQueued || this.#isCommitting || files.isDirect || files.written !== undefined
-  }
-
-  /** What is bad of a segment's file; but what a truncation is about to cut is no damage of what came in its place. */
-  noteDamage(found: SegmentDamage): void {
-    const below = this.cleanBelow
-    if (found.from >= below) return
-    const damage = found.to > below ? { ...found, to: below } : found
-    const known = this.damages.ofSegment(damage.segment)
-    if (known?.from !== damage.from || known.to !== damage.to) this.damages.note(damage)
+    return isQueued || this.durableState.isCommitting || files.isDirect || files.written !== undefined
   }
 
   /** Below this offset, what the files hold is also in the accepted log. */
@@ -445,9 +366,5 @@ export class Log implements StoredLog {
 
   #checkVoters(): void {
     assert(this.#host.level() >= Level.MEMBERSHIP, () => `${this.id} changes voters below the feature level`)
-  }
-
-  #checkUsable(): void {
-    if (this.#closed !== undefined) throw new StoreError('closed', this.#closed)
   }
 }

@@ -49,6 +49,14 @@ export class LogDamage {
     for (const listener of this.#listeners) listener({ from, to })
   }
 
+  /** Notes damage that a read found, unless it is known. Only what lies below `cleanBelow` counts: the rest is about to be truncated. */
+  report(found: SegmentDamage, cleanBelow: Offset): void {
+    if (found.from >= cleanBelow) return
+    const damage = found.to > cleanBelow ? { ...found, to: cleanBelow } : found
+    const known = this.ofSegment(damage.segment)
+    if (known?.from !== damage.from || known.to !== damage.to) this.note(damage)
+  }
+
   healed(segment: Offset): void {
     this.#bySegment.delete(segment)
   }

@@ -63,7 +63,7 @@ export class Repairs {
   changed(log: Log): void {
     const job = this.#jobs.get(log)
     if (job === undefined || this.#running.has(log)) return
-    if (!log.dropped && log.damages.first === job.damage) return
+    if (!log.lifecycle.isDropped && log.damages.first === job.damage) return
     const closing = this.#abandon(log)
       .catch((error: unknown) => {
         // What is left of it goes at the next start.
@@ -86,7 +86,7 @@ export class Repairs {
       return await this.#repair(log, batches, summary)
     } catch (error) {
       await this.#abandon(log)
-      if (log.dropped) throw new StoreError('closed', `log ${log.id} was dropped`)
+      log.lifecycle.checkNotDropped()
       if (isDiskError(error, 'ENOSPC')) throw new StoreError('storage-full', 'the disk is full')
       if (isDiskError(error, 'ENOENT') || isDiskError(error, 'EIO')) {
         throw new StoreError('corrupt', `${log.id} could not be repaired: ${String(error)}`)
@@ -126,7 +126,7 @@ export class Repairs {
     this.#admit(segment.bytes)
     const rewrite = await SegmentRewrite.begin(this.#disk, log.path, {
       base: segment.baseOffset,
-      revision: log.nextRevision(segment),
+      revision: log.files.nextRevision(segment),
     })
     const { maxTimestampMs } = segment
     const job: Job = { damage, segment: { ...segment }, rewrite, next: from, maxTimestampMs }

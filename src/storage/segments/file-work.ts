@@ -32,6 +32,7 @@ export class FileWork {
   #isResolvingCut = false
   #isRollWanted = false
   #barrierLsn = 0
+  #revision = 0
   #written: Written | undefined
   #afterExtents: (() => void)[] | undefined
   #cleanup: Cleanup | undefined
@@ -127,6 +128,12 @@ export class FileWork {
 
   planCut(base: Offset): void {
     this.#planned().cut = base
+  }
+
+  /** The revision of a file that is to replace this segment. No two attempts get the same one. */
+  nextRevision(segment: { readonly revision: number }): number {
+    this.#revision = Math.max(this.#revision, segment.revision) + 1
+    return this.#revision
   }
 
   /** The replacement is journaled; its file is in place after `endSwap`. */

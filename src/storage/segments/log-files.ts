@@ -73,7 +73,7 @@ export class LogFiles {
     const pieces = [...log.state.tail, ...appends.map((op) => op.piece)]
     void this.#task(log, 'direct', async () => {
       const extents = await this.#write(log, pieces)
-      if (extents === undefined && !log.dropped) {
+      if (extents === undefined && !log.lifecycle.isDropped) {
         log.files.suspendDirectWrites()
         log.queue.putBack(appends)
         return undefined
@@ -85,7 +85,7 @@ export class LogFiles {
 
   /** Whether `writeBack` may start now. */
   canWriteBack(log: Log): boolean {
-    if (log.files.isBusy || log.dropped) return false
+    if (log.files.isBusy || log.lifecycle.isDropped) return false
     // What was written last is still in the tail until its extents are journaled.
     if (log.files.written !== undefined) return false
     return log.state.tail.length > 0 && log.files.barrierLsn <= this.#hooks.durableLsn()
@@ -109,7 +109,7 @@ export class LogFiles {
       const end = segment.endOffset
       const found = await this.#reader.positionOf(indexed(log, segment), { offset, end })
       op.keptBytes = found.position
-      if (found.damage !== undefined) log.noteDamage(found.damage)
+      if (found.damage !== undefined) log.damages.report(found.damage, log.cleanBelow)
       log.files.endResolvingCut()
       this.#hooks.wake(log)
     })

@@ -29,7 +29,7 @@ export class Rewrites {
     const first = replaced[0]
     if (this.#closed || first === undefined || range.to > log.durable.offset) return undefined
     const file = await refusing(log, () =>
-      SegmentRewrite.begin(this.#disk, log.path, { base: first.baseOffset, revision: log.nextRevision(first) }),
+      SegmentRewrite.begin(this.#disk, log.path, { base: first.baseOffset, revision: log.files.nextRevision(first) }),
     )
     const rewriter: Rewriter = new Rewriter(log, replaced, file, {
       admit: this.#admit,
@@ -158,7 +158,7 @@ async function refusing<T>(log: Log, body: () => Promise<T>): Promise<T> {
     return await body()
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
-    if (log.dropped) throw new StoreError('closed', `log ${log.id} was dropped`)
+    log.lifecycle.checkNotDropped()
     const code = error.code === 'ENOSPC' ? 'storage-full' : 'corrupt'
     throw new StoreError(code, `a segment could not be rewritten: ${error.message}`)
   }

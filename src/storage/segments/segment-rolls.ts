@@ -77,7 +77,7 @@ export class SegmentRolls {
   #track(log: Log, ageMs: number): void {
     this.forget(log)
     const base = activeBase(log.state)
-    if (base === undefined || log.dropped || this.#closed) return
+    if (base === undefined || log.lifecycle.isDropped || this.#closed) return
     const active = { base, openedMs: this.#deps.clock.monotonicMs() - ageMs, timer: undefined }
     this.#active.set(log, active)
     this.#schedule(log, active)

@@ -1,0 +1,78 @@
+// What of a log is durable: its end position and its hard state. Group commits advance both, and listeners are notified.
+//
+// Invariant: the position is a prefix of the accepted log. While a truncation or an install is not durable, what was journaled before it
+// says nothing of the log as it is now, and the position stays where they left it.
+
+import { assert } from '../../base/assert.ts'
+import { comparePositions, type Position } from '../../base/position.ts'
+import type { LogCommit } from '../journal/commit-group.ts'
+import type { StoredHardState } from '../store.ts'
+import type { Mark } from './log-op.ts'
+
+export class DurableState {
+  readonly #listeners: ((durable: Position) => void)[] = []
+  #position: Position
+  #hardState: StoredHardState
+  /** Truncations and installs accepted and not durable. */
+  #pendingCuts = 0
+  #isCommitting = false
+  #lastCommitMs = 0
+
+  constructor(position: Position, hardState: StoredHardState) {
+    this.#position = position
+    this.#hardState = hardState
+  }
+
+  get position(): Position {
+    return this.#position
+  }
+
+  get hardState(): StoredHardState {
+    return this.#hardState
+  }
+
+  /** True while records of this log are in the frame that is being written. */
+  get isCommitting(): boolean {
+    return this.#isCommitting
+  }
+
+  get lastCommitMs(): number {
+    return this.#lastCommitMs
+  }
+
+  listen(listener: (durable: Position) => void): void {
+    this.#listeners.push(listener)
+  }
+
+  /** A truncation or an install was accepted: nothing above `below` stays. */
+  cut(below: Position): void {
+    this.#pendingCuts++
+    if (comparePositions(this.#position, below) > 0) this.#position = below
+  }
+
+  beginCommit(): void {
+    assert(!this.#isCommitting, 'a log takes part in a group commit once')
+    this.#isCommitting = true
+  }
+
+  /** The frame is durable. Every truncation and install must be reported, in order. */
+  endCommit({ cuts, last, hardState }: LogCommit, nowMs: number): void {
+    this.#isCommitting = false
+    this.#lastCommitMs = nowMs
+    if (hardState !== undefined) this.#hardState = hardState
+    if (cuts !== undefined) for (const cut of cuts) this.#reached(cut)
+    if (last !== undefined) this.#reached(last)
+    else if (cuts === undefined && hardState !== undefined) this.#notify()
+  }
+
+  #reached(mark: Mark): void {
+    if (mark.cut) this.#pendingCuts--
+    if (this.#pendingCuts > 0) return
+    this.#position = mark.after
+    this.#notify()
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener(this.#position)
+  }
+}
