@@ -47,8 +47,8 @@ export class VoterSteps {
   constructor(options: VoterStepsOptions) {
     const { node, controller } = options
     this.#options = options
-    node.throttle.config = throttleConfigOf(controller, node.nodeId)
-    node.onEstablished = (group) => this.#schedule(group)
+    node.services.throttle.config = throttleConfigOf(controller, node.nodeId)
+    node.services.onEstablished = (group) => this.#schedule(group)
     this.#stopListening = controller.onChange((change) => this.#onChange(change))
     this.#setMetadataLearners()
     for (const group of node.groups()) this.#schedule(group)
@@ -56,7 +56,7 @@ export class VoterSteps {
 
   close(): void {
     this.#closed = true
-    this.#options.node.onEstablished = undefined
+    this.#options.node.services.onEstablished = undefined
     this.#stopListening()
     this.#ticking?.cancel()
   }

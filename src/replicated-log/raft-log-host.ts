@@ -39,7 +39,7 @@ export class RaftLogHost implements LogHost {
     this.nodeId = options.node.nodeId
     this.#host = options.host
     if (options.metrics === undefined) return
-    const { clock } = options.node
+    const { clock } = options.node.services
     this.#metrics = new LogMetrics(options.metrics, { clock, isUp: (node) => this.isUp(node) })
     declareReplicationMetrics(options.metrics, options.node)
   }
@@ -53,7 +53,7 @@ export class RaftLogHost implements LogHost {
   }
 
   isUp(node: NodeId): boolean {
-    return node === this.nodeId || this.#node.isUp(node)
+    return node === this.nodeId || this.#node.cluster.isUp(node)
   }
 
   leaderOf(id: LogId): Leader | undefined {
@@ -61,7 +61,7 @@ export class RaftLogHost implements LogHost {
   }
 
   inSync(id: LogId, replicas: readonly NodeId[]): readonly NodeId[] {
-    return this.#node.inSync(id, replicas)
+    return this.#node.isr.inSync(id, replicas)
   }
 
   isLeaderEligible(node: NodeId): boolean {
@@ -69,11 +69,11 @@ export class RaftLogHost implements LogHost {
   }
 
   transferLeadership(id: LogId, to: NodeId): Promise<TransferOutcome> {
-    return this.#node.transferLeadership(id, to)
+    return this.#node.transfers.transfer(id, to)
   }
 
   describeQuorum(id: LogId): Promise<QuorumDescription | undefined> {
-    return this.#node.describeQuorum(id)
+    return this.#node.quorums.describe(id)
   }
 
   describeCatchUps(): Promise<readonly CatchUp[]> {

@@ -50,9 +50,9 @@ test('R6: a node with another directory is another replica: what it says of a gr
   cluster.peer(2).obliging = false
   cluster.peer(3).obliging = false
   cluster.peer(3).host.kill()
-  await cluster.until(() => !cluster.node.isUp(three))
+  await cluster.until(() => !cluster.node.cluster.isUp(three))
   await cluster.peer(3).start('another')
-  await cluster.until(() => cluster.node.isUp(three))
+  await cluster.until(() => cluster.node.cluster.isUp(three))
   cluster.peer(3).say(GROUP, higher)
   await cluster.pass(100)
   assert.equal(group.raft.term, 0)
@@ -103,7 +103,7 @@ test('a node that is down is not up for a word of one of its groups: its leader 
   const group = await cluster.leading()
   cluster.peer(3).host.kill()
   cluster.peer(2).liveness.close()
-  await cluster.until(() => !cluster.node.isUp(two) && !cluster.node.isUp(three))
+  await cluster.until(() => !cluster.node.cluster.isUp(two) && !cluster.node.cluster.isUp(three))
   cluster.peer(2).send(FrameKind.GROUP_HERE, 0, 7, ...Buffer.from(GROUP))
   await cluster.until(() => group.raft.role !== 'leader', 2 * DEFAULT_TIMING.quorumMs)
 })
@@ -135,12 +135,12 @@ test('R6: a cluster is not formed by what a process said that is gone', async ()
   cluster.peer(2).send(FrameKind.FORMATION, ...EMPTY)
   await cluster.until(() => cluster.peer(3).frames.includes(FrameKind.FORMATION))
   cluster.peer(2).host.kill()
-  await cluster.until(() => !node.isUp(two))
+  await cluster.until(() => !node.cluster.isUp(two))
   cluster.peer(3).send(FrameKind.FORMATION, ...EMPTY)
   await cluster.pass(500)
   assert.deepEqual([formed, run.value], [0, undefined])
   await cluster.peer(2).start()
-  await cluster.until(() => node.isUp(two))
+  await cluster.until(() => node.cluster.isUp(two))
   cluster.peer(2).send(FrameKind.FORMATION, ...EMPTY)
   await cluster.until(() => run.value !== undefined)
   assert.equal(formed, 1)
@@ -157,7 +157,7 @@ test('R6: a lost directory that turns up again is turned away, once another has 
   await cluster.simulation.settle(cluster.store.replacedDirectories.accept(['d3+1.new']))
   const comesWith = async (directoryId: string): Promise<void> => {
     third.host.kill()
-    await cluster.until(() => !cluster.node.isUp(three))
+    await cluster.until(() => !cluster.node.cluster.isUp(three))
     third.frames.length = 0
     await third.start(directoryId)
     await cluster.pass(2_000)
@@ -165,12 +165,12 @@ test('R6: a lost directory that turns up again is turned away, once another has 
     await cluster.pass(100)
   }
   await comesWith('d3')
-  assert.deepEqual([cluster.node.isUp(three), group.raft.term], [false, 0])
+  assert.deepEqual([cluster.node.cluster.isUp(three), group.raft.term], [false, 0])
   assert.deepEqual(third.frames, [FrameKind.FORMATION], 'it was told why')
   third.send(FrameKind.FORMATION, ...EMPTY)
   await cluster.until(() => third.frames.length === 2)
   await comesWith('d3+1.new')
-  assert.deepEqual([cluster.node.isUp(three), group.raft.term], [true, 7])
+  assert.deepEqual([cluster.node.cluster.isUp(three), group.raft.term], [true, 7])
 })
 
 test('R5: what may have been here before the journal was damaged is suspect, but not what has taken part since', async () => {
@@ -263,7 +263,7 @@ test('a process that is gone answers nothing any more, and what it said of lagga
   const lagging = [FrameKind.LAGGING, 0, 0, 0, 1, 0, 7, ...Buffer.from(GROUP), 0, 1, 0, 0, 0, 3]
   cluster.peer(2).send(...lagging)
   await cluster.pass(200)
-  assert.deepEqual(node.inSync(GROUP, [one, two, three]), [1, 2])
+  assert.deepEqual(node.isr.inSync(GROUP, [one, two, three]), [1, 2])
   assert.ok(!node.cluster.isLeaderEligible(two))
   assert.ok(node.cluster.isLeaderEligible(three))
   const call = follow(node.cluster.calls.call(two, 99, new Uint8Array(), 60_000))
@@ -272,10 +272,10 @@ test('a process that is gone answers nothing any more, and what it said of lagga
   await cluster.until(() => call.value instanceof CallError)
   assert.ok(!node.cluster.isLeaderEligible(two))
   await cluster.peer(2).start()
-  await cluster.until(() => node.isUp(two))
+  await cluster.until(() => node.cluster.isUp(two))
   cluster.peer(2).liveness.claim(GROUP, term(1))
   await cluster.pass(200)
-  assert.deepEqual(node.inSync(GROUP, [one, two, three]), [1, 2, 3])
+  assert.deepEqual(node.isr.inSync(GROUP, [one, two, three]), [1, 2, 3])
   assert.ok(node.cluster.isLeaderEligible(two))
 })
 
@@ -322,7 +322,7 @@ test('what others could take over is what a node leads and they have caught up w
   await cluster.open(asLogId('group-1'), [1])
   await cluster.leading()
   await cluster.pass(100)
-  assert.equal(cluster.node.ledForOthers(), 1)
+  assert.equal(cluster.node.transfers.transferableCount(), 1)
 })
 
 test('a node that stops waits for a successor, unless all others that are up stop too', async (t) => {
@@ -357,8 +357,12 @@ test('a damaged replica is healed from its leader', async () => {
 
 test('frames are batched only at the feature level, and only for a peer whose build has it', async (t) => {
   const { node, store, simulation } = await ScriptedCluster.start()
-  const batchesFor = (peer: typeof two) => node.addEntry(peer, 'control', 0) !== undefined
-  t.mock.method(node, 'knowsLevel', (peer: number, level: number) => peer === 2 || level < Level.BATCHED_FRAMES)
+  const batchesFor = (peer: typeof two) => node.services.addEntry(peer, 'control', 0) !== undefined
+  t.mock.method(
+    node.services,
+    'knowsLevel',
+    (peer: number, level: number) => peer === 2 || level < Level.BATCHED_FRAMES,
+  )
   await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES - 1))
   assert.deepEqual([two, three].map(batchesFor), [false, false])
   await simulation.settle(store.raiseLevel(Level.BATCHED_FRAMES))
@@ -382,9 +386,9 @@ test('each entry of a batched frame reaches its group, unless that is closed or 
   await sendAppends(50)
   assert.deepEqual([open.raft.term, cluster.peer(2).count('deferred')], [50, 1])
   cluster.peer(2).host.kill()
-  await cluster.until(() => !cluster.node.isUp(two))
+  await cluster.until(() => !cluster.node.cluster.isUp(two))
   await cluster.peer(2).start('other')
-  await cluster.until(() => cluster.node.isUp(two))
+  await cluster.until(() => cluster.node.cluster.isUp(two))
   await sendAppends(90)
   assert.deepEqual([open.raft.term < 90, cluster.peer(2).count('deferred')], [true, 2])
 })
@@ -404,7 +408,7 @@ test('many groups begin their elections in turns, so that heartbeats come throug
   const cluster = await ScriptedCluster.start()
   for (const peer of cluster.peers) peer.obliging = false
   cluster.partition()
-  await cluster.until(() => !cluster.node.isUp(two) && !cluster.node.isUp(three))
+  await cluster.until(() => !cluster.node.cluster.isUp(two) && !cluster.node.cluster.isUp(three))
   const opening = Array.from({ length: 150 }, (_, i) => cluster.opening(asLogId(`group-${i}`)))
   await cluster.simulation.settle(Promise.all(opening))
   await cluster.pass(5_000)
@@ -445,17 +449,21 @@ test('a node that has ended takes part in nothing, and ends once', async () => {
 test('it knows what formats its own build reads, and takes none for granted of a node that has not said so', async () => {
   const { node } = await ScriptedCluster.start()
   const { max } = KNOWN_LEVELS
-  const known = [node.knowsLevel(one, max), node.knowsLevel(one, max + 1), node.knowsLevel(two, 1)]
+  const known = [
+    node.services.knowsLevel(one, max),
+    node.services.knowsLevel(one, max + 1),
+    node.services.knowsLevel(two, 1),
+  ]
   assert.deepEqual(known, [true, false, false])
 })
 
 test('raising the feature level may fail once the node has closed its groups', async (t) => {
   const cluster = await ScriptedCluster.start()
   const { node: multiraft, store } = cluster
-  const failed = t.mock.method(multiraft, 'failed', () => {})
+  const failed = t.mock.method(multiraft.services, 'failed', () => {})
   t.mock.method(store, 'raiseLevel', () => Promise.reject(new Error('the store is closed')))
   const raise = async (): Promise<number> => {
-    multiraft.raiseLevel(Level.MEMBERSHIP)
+    multiraft.services.raiseLevel(Level.MEMBERSHIP)
     await new Promise((resolve) => setImmediate(resolve))
     return failed.mock.callCount()
   }

@@ -13,7 +13,7 @@ const SUSPECT = 'chronik_suspect_replicas'
 /** All of a family, as somebody reads it who looks at what it yields; `undefined`: others have their turn. */
 function read(name: string, groups: readonly RaftGroup[]): (Series | undefined)[] {
   const metrics = new Metrics()
-  declareReplicationMetrics(metrics, { groups: () => groups, throttle: { sentBytes: 0 } })
+  declareReplicationMetrics(metrics, { groups: () => groups, services: { throttle: { sentBytes: 0 } } })
   const family = metrics.families().find((one) => one.name === name)
   assert.ok(family !== undefined)
   return [...family.series()]

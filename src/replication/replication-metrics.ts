@@ -12,7 +12,7 @@ const GROUPS_PER_TURN = 500
 
 export function declareReplicationMetrics(
   metrics: Metrics,
-  node: Pick<MultiRaft, 'groups'> & { readonly throttle: { readonly sentBytes: number } },
+  node: Pick<MultiRaft, 'groups'> & { readonly services: { readonly throttle: { readonly sentBytes: number } } },
 ): void {
   metrics.read(
     'counter',
@@ -20,7 +20,7 @@ export function declareReplicationMetrics(
       name: 'chronik_catch_up_bytes_total',
       help: 'Bytes that this node has sent to new replicas, and to throttled replicas that were catching up',
     },
-    () => node.throttle.sentBytes,
+    () => node.services.throttle.sentBytes,
   )
   metrics.readEach(
     'gauge',

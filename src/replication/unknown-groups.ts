@@ -4,7 +4,7 @@
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
 import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from '../peers/frame-kinds.ts'
-import { encodeGroupMessage } from './group/group-codec.ts'
+import { groupFrame } from './group/group-codec.ts'
 
 const WANTED_MAX = 20_000
 
@@ -31,10 +31,8 @@ export class UnknownGroups {
     }
     wanting.add(from)
     if (kind === 'pre-vote') return
-    const writer = new Writer(160)
-    writer.int8(FrameKind.GROUP)
-    encodeGroupMessage(writer, group, { kind: 'deferred', term })
-    this.#send(from, writer.finish())
+    const frame = groupFrame(group, { kind: 'deferred', term })
+    this.#send(from, frame)
   }
 
   /** It is here now. */

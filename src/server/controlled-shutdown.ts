@@ -23,7 +23,7 @@ const NOTICED_MS = 10_000
 
 export interface LeavingOptions extends HeldBy {
   readonly env: { readonly clock: Clock; readonly timers: Timers; readonly log: Logger }
-  readonly node: HeldBy['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'ledForOthers'>
+  readonly node: HeldBy['node'] & Pick<MultiRaft, 'cluster' | 'leave' | 'transfers'>
   readonly waitMs: number
   readonly closing: Closing
   /** The node is a shard, and stops together with the others of its machine. */
@@ -163,7 +163,7 @@ export class ControlledShutdown {
     const { id, name, voterSet, replicas, minInSync } = replica
     const { nodeId, node } = this.#options
     const others = replicas.filter((other) => other !== nodeId)
-    const inSync = node.surelyInSync(id, others)
+    const inSync = node.isr.surelyInSync(id, others)
     const need = needInEachSet({ nodeId, sets: voterSet.sets }, { minInSync, inSync }, nodes)
     if (need === 'needed' || need === 'unled') missing.add(name, others, inSync)
     return need
@@ -174,7 +174,7 @@ export class ControlledShutdown {
     const { node } = this.#options
     for (let before = Infinity; ;) {
       await node.leave(Math.max(0, untilMs - this.#nowMs))
-      const left = node.ledForOthers()
+      const left = node.transfers.transferableCount()
       if (left === 0 || left >= before || this.#nowMs >= untilMs) return
       before = left
     }

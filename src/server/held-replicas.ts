@@ -29,7 +29,7 @@ export interface HeldReplica {
 export interface HeldBy {
   readonly nodeId: NodeId
   readonly controller: Pick<MetadataView, 'image' | 'topicConfigs'>
-  readonly node: Pick<MultiRaft, 'get' | 'surelyInSync'>
+  readonly node: Pick<MultiRaft, 'get' | 'isr'>
 }
 
 /** The metadata log first; each is described when it is taken. A learner is left out, since no commit waits for it. */

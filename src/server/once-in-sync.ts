@@ -92,7 +92,7 @@ export class OnceInSync {
 
   #isInSync({ id, replicas }: HeldReplica): boolean {
     const { nodeId, node, env } = this.#options
-    const inSync = node.surelyInSync(id, replicas)
+    const inSync = node.isr.surelyInSync(id, replicas)
     if (inSync !== undefined) {
       this.#leaderlessSinceMs.delete(id)
       return inSync.includes(nodeId)

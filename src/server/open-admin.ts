@@ -49,7 +49,7 @@ function factsOf(
   const encrypted = node.cluster.encryptsWith(of)
   const trouble = node.cluster.troubleWith(of)
   return {
-    up: isSelf || node.isUp(of),
+    up: isSelf || node.cluster.isUp(of),
     bootId: isSelf ? node.cluster.bootId : (node.cluster.bootIdOf(of) ?? null),
     version: node.cluster.buildOf(of)?.version ?? null,
     draining: draining.has(of),

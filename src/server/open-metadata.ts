@@ -90,7 +90,7 @@ export async function openMetadata(
   // must not be created again (law R7).
   if (isCluster) await untilDone('to catch up with', env, () => unlessRemoved(controller.catchUp()))
   followLevel({ env, nodeId, node, store, controller, closing })
-  node.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
+  node.isr.setLagMax(controller.brokerConfigs()['replica.lag.time.max.ms'])
   http.notReady(() => 'it is opening its partitions')
   return { host, log, losses, controller }
 }
@@ -122,7 +122,7 @@ const CONTROLLER_CALL_MS_MAX = 15_000
 function controllerLink(node: MultiRaft): ControllerLink {
   const { calls } = node.cluster
   return {
-    isUp: (peer) => node.isUp(peer),
+    isUp: (peer) => node.cluster.isUp(peer),
     buildOf: (peer) => node.cluster.buildOf(peer),
     call: (to, body) => calls.call(to, CallMethod.CONTROLLER, body, CONTROLLER_CALL_MS_MAX),
     onCall: (handler) => calls.handle(CallMethod.CONTROLLER, handler),

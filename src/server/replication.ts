@@ -144,7 +144,7 @@ async function openMember(options: ReplicationOptions, cluster: ClusterOptions):
   const formation = newFormation(options, { node, membership, founders, stored, delay })
   const seeds = otherSeeds(cluster, self)
   const guard = new ClusterGuard({ ...options, membership, configured: [...seeds, ...peers] })
-  const admission = new Admission({ membership, store, isUp: (peer) => node.isUp(peer) })
+  const admission = new Admission({ membership, store, isUp: (peer) => node.cluster.isUp(peer) })
   const exchange = new ListExchange({
     env,
     cluster: node.cluster,

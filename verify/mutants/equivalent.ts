@@ -66,7 +66,7 @@ export const EQUIVALENT_RAFT: Readonly<Record<string, string>> = {
     'what is no array has no `every`: that throws, as the refusal does',
   "group.ts /RaftGroup/receive always: message.kind === 'append'": 'no other message has bytes',
   'group.ts /RaftGroup/begin never: this.#closed': 'a replica that has closed releases nothing',
-  "multiraft.ts /MultiRaft/ledForOthers always: group.raft.role === 'leader'":
+  "leader-transfers.ts /LeaderTransfers/transferableCount always: group.raft.role === 'leader'":
     'only a leader knows of anybody who has caught up',
   ['group.ts /RaftGroup/carryOut exchanged: ' +
   'this.stored.snapshots.settled(effects.committed) … this.#listener.onCommitted(effects.committed)']:

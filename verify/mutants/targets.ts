@@ -211,13 +211,14 @@ const RAFT: Target = {
     {
       kind: 'unit',
       tests: [{ folder: 'src/replication', only: /^multiraft-node/ }],
-      files: /^src\/(?:replication\/multiraft|peers\/cluster-node)/,
+      files:
+        /^src\/(?:replication\/(?:multiraft|group-router|replica-services|leader\/leader-transfers)|peers\/cluster-node)/,
       timeoutMs: 90_000,
     },
     {
       kind: 'unit',
       tests: [{ folder: 'src/replication', only: /^multiraft\./ }],
-      files: /^src\/(?:replication\/multiraft|peers\/cluster-node)/,
+      files: /^src\/(?:replication\/(?:multiraft|group-router|replica-services)|peers\/cluster-node)/,
       timeoutMs: 120_000,
     },
   ],

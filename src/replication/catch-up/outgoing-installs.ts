@@ -11,7 +11,7 @@ import type { InstallPlan } from '../../raft/events.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { Snapshot, StoredLog } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
-import { encodeGroupMessage, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
+import { groupFrame, SNAPSHOT_BYTES_MAX, type WireBatch } from '../group/group-codec.ts'
 import type { GroupNode } from '../group/group-node.ts'
 import { isTransactionalSnapshot } from '../group/transaction-level.ts'
 
@@ -134,9 +134,8 @@ export class OutgoingInstalls {
     const from = sending.sentBytes
     const piece = snapshot?.bytes.subarray(from, from + PIECE_BYTES)
     const part = snapshot === undefined ? undefined : { at: snapshot.at, totalBytes: snapshot.bytes.length, from }
-    const writer = node.groupFrame()
-    encodeGroupMessage(writer, group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
-    if (!node.send(to, 'data', writer.finish())) return false
+    const frame = groupFrame(group, { ...sending.plan, term, snapshot: part }, piece === undefined ? [] : [piece])
+    if (!node.send(to, 'data', frame)) return false
     sending.sentBytes += piece?.length ?? 0
     return true
   }

@@ -7,9 +7,10 @@
 
 import { asLeaderEpoch, asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
+import { FrameKind } from '../../peers/frame-kinds.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { Reader } from '../../protocol/reader.ts'
-import type { Writer } from '../../protocol/writer.ts'
+import { Writer } from '../../protocol/writer.ts'
 import type { BatchRef, Message, SnapshotPart } from '../../raft/messages.ts'
 import { summarizeBatch, wholeBatchBytesAt, type BatchSummary } from '../../records/batch-header.ts'
 import { hasConfiguration, readStarts, writeStarts } from '../epoch-starts-codec.ts'
@@ -71,6 +72,14 @@ function numberOf(message: Message): number {
 
 /** A follower gathers a snapshot in memory. */
 export const SNAPSHOT_BYTES_MAX = 128 * 1024 * 1024
+
+/** A frame that holds one message. */
+export function groupFrame(group: LogId, message: Message, bytes?: readonly Uint8Array[]): Uint8Array[] {
+  const writer = new Writer(160)
+  writer.int8(FrameKind.GROUP)
+  encodeGroupMessage(writer, group, message, bytes)
+  return writer.finish()
+}
 
 /** `bytes`: an append's batches, in place of `message.batches`; an install's piece of a snapshot. */
 export function encodeGroupMessage(

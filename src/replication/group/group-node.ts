@@ -1,4 +1,4 @@
-// What a replica of a group is made with, and what it needs of its node; `MultiRaft` is one.
+// What a replica of a group is made with, and what it needs of its node; `ReplicaServices` is one.
 
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
@@ -6,7 +6,6 @@ import type { EntrySpace } from '../../peers/transport/frame-builder.ts'
 import type { FrameNotes } from '../../peers/transport/frames.ts'
 import type { Clock, Random } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
-import type { Writer } from '../../protocol/writer.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
 import type { Store, StoredLog } from '../../storage/store.ts'
 import type { CatchUpThrottle } from '../catch-up/catch-up-throttle.ts'
@@ -38,8 +37,6 @@ export interface GroupNode {
   lacksSpace(voters: VoterSet): boolean
   /** Whether it could lead a new group. */
   mayLead(node: NodeId): boolean
-  /** A writer with the head of a frame of the groups in it. */
-  groupFrame(): Writer
   /** False: not taken. Control frames that are not taken are lost, as on a broken connection. */
   send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean
   /** Space in this turn's batched frame to the node. Undefined: use `send`, because the node can't read such frames or takes none now. */

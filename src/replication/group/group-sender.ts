@@ -4,7 +4,7 @@ import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Message } from '../../raft/messages.ts'
 import type { AppendPlan } from '../leader/append-frame.ts'
 import * as entry from '../batched/entry-codec.ts'
-import { encodeGroupMessage } from './group-codec.ts'
+import { groupFrame } from './group-codec.ts'
 import { groupKeyOf } from './group-id.ts'
 import type { GroupNode } from './group-node.ts'
 
@@ -24,9 +24,8 @@ export class GroupSender {
       const space = this.#node.addEntry(to, 'control', entry.ackBytes(this.key))
       if (space !== undefined) return entry.putAck(space, this.key, message)
     }
-    const writer = this.#node.groupFrame()
-    encodeGroupMessage(writer, this.#group, message)
-    this.#node.send(to, 'control', writer.finish())
+    const frame = groupFrame(this.#group, message)
+    this.#node.send(to, 'control', frame)
   }
 
   /** Copies the batches. False: nothing was sent, and the append needs an `AppendFrame`. */

@@ -10,7 +10,7 @@ import type { Raft } from '../../raft/raft.ts'
 import { hasTransactionalBatch } from '../../records/markers.ts'
 import type { StoredBytes } from '../../storage/store.ts'
 import { hasConfiguration } from '../epoch-starts-codec.ts'
-import { encodeGroupMessage, type WireBatch } from '../group/group-codec.ts'
+import { groupFrame, type WireBatch } from '../group/group-codec.ts'
 import type { GroupNode } from '../group/group-node.ts'
 
 export type AppendPlan = Extract<SendPlan, { kind: 'append' }>
@@ -36,9 +36,7 @@ export class AppendFrame {
   ) {
     const { prev, starts, probe } = plan
     const { term, commit, logStart, round } = of.raft.appendFields
-    const writer = of.node.groupFrame()
-    encodeGroupMessage(
-      writer,
+    this.#chunks = groupFrame(
       of.group,
       { kind: 'append', term, commit, logStart, round, prev, starts, probe, batches: [] },
       read?.chunks,
@@ -47,7 +45,6 @@ export class AppendFrame {
     this.bytes = read?.bytes ?? 0
     this.#node = of.node
     this.#plan = plan
-    this.#chunks = writer.finish()
     this.#batches = read?.chunks ?? []
     this.#crc = payloadCrc(this.#chunks)
     this.#release = read?.release

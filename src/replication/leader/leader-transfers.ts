@@ -122,6 +122,15 @@ export class LeaderTransfers {
     return next ?? able[0]
   }
 
+  /** How many groups this node leads that another one could take over at this moment. */
+  transferableCount(): number {
+    let count = 0
+    for (const group of this.#node.groups()) {
+      if (group.raft.role === 'leader' && this.targetOf(group, () => true)) count++
+    }
+    return count
+  }
+
   close(): void {
     this.#closed = true
     this.#watching?.cancel()

@@ -244,11 +244,6 @@ export class LoneGroup {
       isUp: (node) => node === 1 || this.up.has(node),
       lacksSpace: () => false,
       mayLead: (node) => this.up.has(node),
-      groupFrame: () => {
-        const writer = new Writer(160)
-        writer.int8(FrameKind.GROUP)
-        return writer
-      },
       send: (to, lane, frame, notes) => this.#send({ to, lane, ...notes }, frame, tell),
       addEntry: (to, lane, bytes) => this.#addEntry(to, lane, bytes),
       markDirty: () => tell('dirty'),

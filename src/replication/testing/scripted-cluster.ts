@@ -36,7 +36,7 @@ export class ScriptedCluster {
     for (const peer of cluster.peers) await peer.start()
     await cluster.startNode()
     for (const { nodeId } of cluster.peers) {
-      await cluster.until(() => cluster.node.isUp(asNodeId(nodeId)))
+      await cluster.until(() => cluster.node.cluster.isUp(asNodeId(nodeId)))
     }
     return cluster
   }

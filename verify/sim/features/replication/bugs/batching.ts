@@ -3,7 +3,7 @@
 import { FrameKind } from '../../../../../src/peers/frame-kinds.ts'
 import { FreshBatches } from '../../../../../src/replication/batched/fresh-batches.ts'
 import { GroupIndex } from '../../../../../src/replication/batched/group-index.ts'
-import { MultiRaft } from '../../../../../src/replication/multiraft.ts'
+import { ReplicaServices } from '../../../../../src/replication/replica-services.ts'
 import type { Bug } from '../../../world/bug.ts'
 import { replace } from '../../../world/replace.ts'
 
@@ -35,7 +35,7 @@ export const BATCHING_BUGS: readonly Bug[] = [
     builds: '0.2.0',
     needs: { upgradeDelayMs: 4_000 },
     plant: () =>
-      replace(MultiRaft.prototype, 'addEntry', (self, _original, [to, lane, bytes]) =>
+      replace(ReplicaServices.prototype, 'addEntry', (self, _original, [to, lane, bytes]) =>
         self.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes),
       ),
   },

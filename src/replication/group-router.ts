@@ -1,0 +1,88 @@
+// Routes incoming frames to the Raft groups that they name, and defers the senders of frames for groups that are not open yet.
+
+import type { LogId, NodeId } from '../base/brand.ts'
+import { voterOf } from '../base/directory-id.ts'
+import type { ClusterNode } from '../peers/cluster-node.ts'
+import { FrameKind } from '../peers/frame-kinds.ts'
+import type { NodeIdentity } from '../peers/transport/transport.ts'
+import type { Reader } from '../protocol/reader.ts'
+import { readEntry } from './batched/entry-codec.ts'
+import { GroupIndex } from './batched/group-index.ts'
+import type { RaftGroup } from './group/group.ts'
+import { decodeGroupMessage, type GroupMessage } from './group/group-codec.ts'
+import { groupIdOf, readGroupId } from './group/group-id.ts'
+import { UnknownGroups } from './unknown-groups.ts'
+
+export class GroupRouter {
+  readonly #groups: ReadonlyMap<LogId, RaftGroup>
+  readonly #cluster: Pick<ClusterNode, 'isUp'>
+  readonly #index = new GroupIndex<RaftGroup>()
+  readonly #unknown: UnknownGroups
+
+  constructor(groups: ReadonlyMap<LogId, RaftGroup>, cluster: Pick<ClusterNode, 'isUp' | 'send'>) {
+    this.#groups = groups
+    this.#cluster = cluster
+    this.#unknown = new UnknownGroups((to, frame) => cluster.send(to, 'control', frame))
+  }
+
+  add(group: RaftGroup): void {
+    this.#index.add(group)
+  }
+
+  delete(group: RaftGroup): void {
+    this.#index.delete(group)
+  }
+
+  /** Tells the peers that were deferred that the group is open. */
+  announce(id: LogId): void {
+    this.#unknown.opened(id)
+  }
+
+  /** False: the frame is not addressed to a group. Throws ProtocolError. */
+  onFrame(from: NodeIdentity, kind: number, reader: Reader): boolean {
+    switch (kind) {
+      case FrameKind.GROUP:
+        this.#deliver(from, decodeGroupMessage(reader))
+        return true
+      case FrameKind.GROUP_BATCH:
+        this.#onBatchedFrame(from, reader.rest())
+        return true
+      case FrameKind.GROUP_HERE:
+        // A node that is down is skipped: every group is notified when it comes up.
+        if (this.#cluster.isUp(from.nodeId)) this.#onGroupHere(from.nodeId, readGroupId(reader))
+        return true
+      default:
+        return false
+    }
+  }
+
+  #onGroupHere(from: NodeId, id: LogId): void {
+    const group = this.#groups.get(id)
+    if (group?.peers.isTracked(from) === true) group.peerUp(from)
+  }
+
+  #onBatchedFrame(from: NodeIdentity, frame: Uint8Array): void {
+    const voter = voterOf(from.directoryId)
+    for (let at = 0; at < frame.length;) {
+      const entry = readEntry(frame, at)
+      const { keyAt, keyEnd } = entry
+      const group = this.#index.find(frame, keyAt, keyEnd)
+      if (group === undefined) {
+        this.#deliver(from, { ...entry, group: groupIdOf(frame.subarray(keyAt, keyEnd)) })
+      } else if (group.peers.admits(from.nodeId, voter)) {
+        group.receive(from.nodeId, entry)
+      }
+      at = entry.end
+    }
+  }
+
+  #deliver(from: NodeIdentity, message: GroupMessage): void {
+    const group = this.#groups.get(message.group)
+    if (group === undefined) {
+      this.#unknown.onMessage(from.nodeId, message.group, message.message)
+      return
+    }
+    if (!group.peers.admits(from.nodeId, voterOf(from.directoryId))) return
+    group.receive(from.nodeId, message)
+  }
+}

@@ -1,0 +1,175 @@
+// The node as its Raft groups see it (`GroupNode`). It owns what the groups share: their scheduling, the limits on catch-up, healing,
+// and their access to the peers.
+
+import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import { isKnown, Level } from '../base/format-level.ts'
+import type { VoterSet } from '../base/voter-set.ts'
+import type { ClusterNode } from '../peers/cluster-node.ts'
+import { FrameKind } from '../peers/frame-kinds.ts'
+import type { EntrySpace } from '../peers/transport/frame-builder.ts'
+import type { FrameNotes } from '../peers/transport/frames.ts'
+import type { Lane } from '../peers/transport/transport.ts'
+import type { Clock, Random } from '../env/env.ts'
+import { Limiter } from '../env/limiter.ts'
+import type { RaftTiming } from '../raft/raft.ts'
+import { isDiskError } from '../storage/files.ts'
+import type { Store } from '../storage/store.ts'
+import { CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
+import { DiskReads } from './catch-up/disk-reads.ts'
+import type { RaftGroup } from './group/group.ts'
+import type { GroupNode } from './group/group-node.ts'
+import { Healing } from './loss/healing.ts'
+import { MeasuredTiming } from './measured-timing.ts'
+import type { GroupObserver } from './observer.ts'
+import type { AloneOptions } from './options.ts'
+import { RemoteStarts } from './catch-up/remote-starts.ts'
+import { Wakeups } from './wakeups.ts'
+
+/** Snapshots that are sent at a time: to whichever nodes, of whichever groups. */
+const INSTALLS_MAX = 2
+
+export interface ReplicaServicesOptions extends Pick<AloneOptions, 'env' | 'store' | 'timing' | 'observer'> {
+  readonly cluster: ClusterNode
+  readonly groupOf: (id: LogId) => RaftGroup | undefined
+  /** Moves the group's leadership to another node, if one can take it. */
+  readonly handOver: (group: RaftGroup) => void
+}
+
+export class ReplicaServices implements GroupNode {
+  readonly nodeId: NodeId
+  readonly cluster: ClusterNode
+  readonly store: Store
+  readonly clock: Clock
+  readonly random: Random
+  readonly timing: RaftTiming
+  readonly diskReads = new DiskReads()
+  readonly installs = new Limiter(INSTALLS_MAX)
+  readonly throttle: CatchUpThrottle
+  readonly remoteStarts: RemoteStarts
+  readonly observer: GroupObserver | undefined
+  /** As `GroupNode.established`. Must not step the group. */
+  onEstablished: ((group: RaftGroup) => void) | undefined
+  readonly #host: AloneOptions['env']['host']
+  readonly #wakeups: Wakeups
+  readonly #healing: Healing
+  #isRaisingLevel = false
+  #closed = false
+
+  constructor({ env, store, timing, observer, cluster, groupOf, handOver }: ReplicaServicesOptions) {
+    const { nodeId, calls } = cluster
+    this.nodeId = nodeId
+    this.store = store
+    this.clock = env.clock
+    this.random = env.random
+    this.timing = new MeasuredTiming(timing, () => cluster.syncMs)
+    this.observer = observer
+    this.#host = env.host
+    this.cluster = cluster
+    this.#wakeups = new Wakeups(env, () => cluster.flush('data'))
+    this.#healing = new Healing({ env, calls, groupOf, handOver })
+    this.throttle = new CatchUpThrottle({
+      env,
+      calls,
+      grantsCredit: (peer) => this.knowsLevel(peer, Level.MEMBERSHIP),
+      failed: (what, error) => this.failed(what, error),
+    })
+    this.remoteStarts = new RemoteStarts({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })
+  }
+
+  isUp(node: NodeId): boolean {
+    return this.cluster.isUp(node)
+  }
+
+  lacksSpace(voters: VoterSet): boolean {
+    const full = this.cluster.fullPeers
+    if (full.size === 0 || !voters.nodes.some((node) => full.has(node))) return false
+    return !voters.hasQuorum((node) => node === this.nodeId || (this.isUp(node) && !full.has(node)))
+  }
+
+  /** A node may run an older build again for a while, also once the cluster's level is above that. */
+  knowsLevel(node: NodeId, level: number): boolean {
+    const build = this.cluster.buildOf(node)
+    return build !== undefined && isKnown(build.levels, level)
+  }
+
+  mayLead(node: NodeId): boolean {
+    return this.cluster.mayLead(node)
+  }
+
+  send(to: NodeId, lane: Lane, frame: readonly Uint8Array[], notes?: FrameNotes): boolean {
+    return this.cluster.send(to, lane, frame, notes)
+  }
+
+  addEntry(to: NodeId, lane: Lane, bytes: number): EntrySpace | undefined {
+    const level = Level.BATCHED_FRAMES
+    if (this.store.level < level || !this.knowsLevel(to, level)) return undefined
+    return this.cluster.queueTo(to, lane)?.addEntry(FrameKind.GROUP_BATCH, bytes)
+  }
+
+  markDirty(group: RaftGroup): void {
+    // A node by itself has nobody to send to.
+    if (this.cluster.liveness !== undefined) this.#wakeups.markDirty(group)
+  }
+
+  commitWaits(group: RaftGroup): void {
+    this.#wakeups.commitWaits(group)
+  }
+
+  deadlineMoved(group: RaftGroup): void {
+    this.#wakeups.deadlineMoved(group)
+  }
+
+  claim(group: LogId, epoch: LeaderEpoch): void {
+    this.cluster.liveness?.claim(group, epoch)
+  }
+
+  unclaim(group: LogId): void {
+    this.cluster.liveness?.unclaim(group)
+  }
+
+  termChanged(group: LogId): void {
+    this.cluster.liveness?.termChanged(group)
+  }
+
+  confirm(group: LogId, voters: VoterSet, epoch: LeaderEpoch): Promise<boolean> {
+    if (voters.nodes.length === 1) return Promise.resolve(true)
+    return this.cluster.liveness?.confirm(group, voters, epoch) ?? Promise.resolve(false)
+  }
+
+  heal(group: RaftGroup): void {
+    this.#healing.heal(group)
+  }
+
+  established(group: RaftGroup): void {
+    this.onEstablished?.(group)
+  }
+
+  raiseLevel(level: number): void {
+    if (this.#isRaisingLevel) return
+    this.#isRaisingLevel = true
+    this.store
+      .raiseLevel(level)
+      .catch((error: unknown) => {
+        // On a full disk the leader's next attempt leads here again.
+        if (!this.#closed && !isDiskError(error, 'ENOSPC')) this.failed('the feature level', error)
+      })
+      .finally(() => (this.#isRaisingLevel = false))
+  }
+
+  failed(what: string, error: unknown): never {
+    return this.#host.fatal(`${what} failed`, error)
+  }
+
+  /** The group was closed. */
+  forget(group: RaftGroup): void {
+    this.#wakeups.shut(group)
+    this.termChanged(group.id)
+  }
+
+  close(): void {
+    this.#closed = true
+    this.#wakeups.close()
+    this.throttle.close()
+    this.#healing.close()
+  }
+}
