@@ -5,7 +5,7 @@ import { type AclBinding, PatternType, Permission } from '../src/security/acl-bi
 import { AclIndex } from '../src/security/acl-index.ts'
 import { AclOperation, AclResource } from '../src/security/rights.ts'
 import { AclAuthorizer } from '../src/security/acl-authorizer.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 import { machineLine } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {

@@ -24,7 +24,7 @@ import path from 'node:path'
 import { ended } from '../src/chaos/processes/process.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { prepareThreads } from '../src/env/node/threads.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 import { KeyedLoad } from './append/keyed-load.ts'
 import type { Command, Counts } from './append/nodes.ts'
 

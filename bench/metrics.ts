@@ -9,7 +9,7 @@
 import { createTopic } from '../src/client/admin/topics.ts'
 import { Coordinator } from '../src/client/coordinator.ts'
 import { commitOffsets, NO_MEMBER } from '../src/client/consumer/group-offsets.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import { drive } from './clients/driver.ts'
 import { machineLine } from './machine.ts'

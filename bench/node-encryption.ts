@@ -8,7 +8,7 @@ import type { Encryption } from '../src/peers/transport/encryption.ts'
 import { Transport, type TransportHandlers } from '../src/peers/transport/transport.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 import { machineLine } from './machine.ts'
 
 const MIB = 1024 * 1024

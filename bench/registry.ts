@@ -18,7 +18,7 @@ import { buildBatch } from '../src/records/build.ts'
 import { contentFingerprint } from '../src/schema-registry/content.ts'
 import { encodeRegistryRecord } from '../src/schema-registry/state/records.ts'
 import { markRestored, makeTopics } from '../src/restore/made-topics.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {

@@ -14,7 +14,7 @@ import { prepareThreads } from '../src/env/node/threads.ts'
 import { stampBatches } from '../src/records/batch-header.ts'
 import { openStore } from '../src/storage/open-store.ts'
 import { testBatch } from '../src/storage/testing/batches.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 
 const { values } = commandLine(import.meta.filename, {
   options: {

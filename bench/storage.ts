@@ -14,7 +14,7 @@ import { stampBatches } from '../src/records/batch-header.ts'
 import { openStore } from '../src/storage/open-store.ts'
 import type { Store, StoredLog } from '../src/storage/store.ts'
 import { testBatch } from '../src/storage/testing/batches.ts'
-import { commandLine } from '../tools/command-line.ts'
+import { commandLine } from '../harness/command-line.ts'
 
 const { values } = commandLine(import.meta.filename, {
   options: {

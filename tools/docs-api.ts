@@ -5,7 +5,7 @@ import { type OperationTable, schemaOf } from '../src/admin/api/openapi.ts'
 import type { Operation, Subject } from '../src/admin/api/operation.ts'
 import { operations } from '../src/admin/api/operations.ts'
 import { type JsonSchema, wanted } from '../src/admin/api/wanted.ts'
-import { markdownTable } from './markdown.ts'
+import { markdownTable } from '../harness/docs/markdown.ts'
 
 const SUBJECTS: readonly Subject[] = [
   'Cluster',

@@ -8,7 +8,7 @@ import { kafkaOnlyConfigs } from '../src/base/config/kafka-configs.ts'
 import { topicConfigs } from '../src/base/config/topic-configs.ts'
 import { processSettings, type Setting, settings } from '../src/cli/options/options.ts'
 import { boundsTable } from './docs-bounds.ts'
-import { markdownTable } from './markdown.ts'
+import { markdownTable } from '../harness/docs/markdown.ts'
 
 export function configurationPage(): string {
   const own = settings.filter(({ key }) => Object.hasOwn(processSettings, key))

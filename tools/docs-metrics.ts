@@ -3,7 +3,7 @@
 import { BYTES, SECONDS, type Buckets } from '../src/base/metrics/buckets.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../src/objects/testing/sim-s3.ts'
 import { SimCluster } from '../src/server/testing/sim-cluster.ts'
-import { markdownTable } from './markdown.ts'
+import { markdownTable } from '../harness/docs/markdown.ts'
 
 export async function metricsPage(): Promise<string> {
   const cluster = SimCluster.off({ nodes: 1, config: SIM_S3_CONFIGS })

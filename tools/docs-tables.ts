@@ -9,7 +9,7 @@ import { membershipVariants } from '../verify/model/membership/variants.ts'
 import { variants } from '../verify/model/replication/variants.ts'
 import { transactionVariants } from '../verify/model/transactions/variants.ts'
 import { problemMeanings } from '../verify/sim/world/problems.ts'
-import { markdownTable } from './markdown.ts'
+import { markdownTable } from '../harness/docs/markdown.ts'
 
 const meanings = (of: Readonly<Record<string, string>>): string =>
   markdownTable(

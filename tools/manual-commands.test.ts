@@ -8,7 +8,7 @@ import { type Command, CommanderError } from 'commander'
 import { Failure } from '../src/base/failure.ts'
 import { commands } from '../src/cli/commands.ts'
 import { programFor } from '../src/cli/program.ts'
-import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } from './manual-commands.ts'
+import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } from '../harness/docs/manual-commands.ts'
 
 const root = join(import.meta.dirname, '..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]

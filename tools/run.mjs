@@ -116,7 +116,7 @@ function build({ say: aloud = false } = {}) {
 
 // Testing and checking
 
-const codeFolders = ['src', 'console', 'tools', 'verify', 'bench', 'test']
+const codeFolders = ['src', 'console', 'harness', 'tools', 'verify', 'bench', 'test']
 
 /** Each batch of tests loads much of the product; Node's compile cache spares it most of that work. */
 function keepCompiled() {

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Browser } from 'playwright-core'
-import { openPage } from '../verify/processes/browser.ts'
+import { openPage } from '../harness/browser.ts'
 import { run } from '../src/chaos/processes/process.ts'
 
 const program = path.join(import.meta.dirname, '..', 'bin', 'chronik')

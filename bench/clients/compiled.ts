@@ -2,14 +2,14 @@
 
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs'
 import path from 'node:path'
-import { buildGoProgram, builtFrom, cacheDirectory, kafkaLibraries, provide } from '../../test/compat/install.ts'
+import { buildGoProgram, builtFrom, cacheDirectory, kafkaLibraries, provide } from '../../harness/install/provide.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 
 /** The path of the program. */
 export async function compiled(name: 'driver' | 'members'): Promise<string> {
   const why = await provide('librdkafka-dev')
   if (why !== undefined) throw new Error(why)
-  const source = path.join(import.meta.dirname, `${name}.c`)
+  const source = path.join(import.meta.dirname, name === 'driver' ? '../../harness/load/clients' : '.', `${name}.c`)
   const program = path.join(cacheDirectory, name)
   mkdirSync(cacheDirectory, { recursive: true })
   if (!existsSync(program) || statSync(program).mtimeMs < statSync(source).mtimeMs) {

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
-import { kafkaLibraries } from '../../test/compat/install.ts'
+import { kafkaLibraries } from '../../harness/install/provide.ts'
 import { ended, runOk } from '../../src/chaos/processes/process.ts'
 import type { MeasuredAccess } from '../systems/secured.ts'
 

@@ -3,8 +3,8 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { kafkaLibraries } from '../../test/compat/install.ts'
-import { KafkaServer } from '../../verify/processes/kafka-server.ts'
+import { kafkaLibraries } from '../../harness/install/provide.ts'
+import { KafkaServer } from '../../harness/kafka/kafka-server.ts'
 
 export interface KafkaOptions {
   readonly directory: string

@@ -1,9 +1,9 @@
 // What is compared: Chronik, its latest release, default Apache Kafka, and Apache Kafka with fsync.
 
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
-import { kafkaJvm } from '../../verify/processes/kafka-server.ts'
-import { releasedBuild } from '../../verify/released/checkout.ts'
-import { RELEASE_0_2 } from '../../verify/released/releases.ts'
+import { kafkaJvm } from '../../harness/kafka/kafka-server.ts'
+import { releasedBuild } from '../../harness/released/checkout.ts'
+import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { clusterSettings, KafkaProcesses } from './kafka-processes.ts'
 import { certificateIn, securedPort, securedSettings } from './secured.ts'
 

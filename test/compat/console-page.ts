@@ -2,7 +2,7 @@
 // the same node answers, to compare with.
 
 import type { Browser, Page } from 'playwright-core'
-import { openPage } from '../../verify/processes/browser.ts'
+import { openPage } from '../../harness/browser.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { isDeepStrictEqual } from 'node:util'
 

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { type Finished, run } from '../../src/chaos/processes/process.ts'
-import type { Release } from '../../verify/released/releases.ts'
+import type { Release } from '../../harness/released/releases.ts'
 import type { Plane } from '../kubernetes/plane/plane.ts'
 import { releasedChart } from './released-chart.ts'
 import { type KubeObject, Rendered } from './rendered.ts'

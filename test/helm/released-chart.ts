@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { FIRST_RELEASE, type Release, RELEASE_0_2 } from '../../verify/released/releases.ts'
+import { FIRST_RELEASE, type Release, RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 /** Extracts it below `directory`, and returns its path. Version 0.1.0 had no chart, and gets the first one. */
 export function releasedChart(directory: string, release: Release): string {

@@ -6,12 +6,12 @@
 // It needs Linux, root, conda-forge by micromamba, and Go's module proxy. The last line is `N passed, N failed`; the exit code is 0 only
 // without failures. A machine that lacks something gets the reason and the exit code 77.
 
-import { commandLine } from '../../tools/command-line.ts'
-import { whyMissing } from '../../verify/released/checkout.ts'
+import { commandLine } from '../../harness/command-line.ts'
+import { whyMissing } from '../../harness/released/checkout.ts'
 import { installPrograms } from '../kubernetes/plane/install.ts'
 import { endOfWorld, interruptedCode, runInWorld, worldDirectory } from '../kubernetes/plane/namespaces.ts'
 import { startPlane } from '../kubernetes/plane/start.ts'
-import { notRunnable } from '../not-runnable.ts'
+import { notRunnable } from '../../harness/not-runnable.ts'
 import { Charts } from './charts.ts'
 import { lifecycleTests } from './lifecycle.ts'
 import { renderingTests } from './renderings.ts'

@@ -2,7 +2,7 @@
 // test/kubernetes scale a running cluster.
 
 import assert from 'node:assert/strict'
-import { RELEASE_0_2 } from '../../verify/released/releases.ts'
+import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { chart, type Charts, type HelmVersion, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'

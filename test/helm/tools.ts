@@ -3,8 +3,8 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../src/chaos/processes/process.ts'
-import { installFromConda } from '../compat/conda.ts'
-import { provide } from '../compat/install.ts'
+import { installFromConda } from '../../harness/install/conda.ts'
+import { provide } from '../../harness/install/provide.ts'
 
 const cache = path.resolve(import.meta.dirname, '../../.cache/helm')
 const helm3Directory = path.join(cache, 'helm-3.15')

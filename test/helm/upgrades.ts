@@ -1,7 +1,7 @@
 // From the latest release's chart to today's and back. No pod runs here; the upgrade scenarios in test/kubernetes do it with running nodes.
 
 import assert from 'node:assert/strict'
-import { LATEST_RELEASE } from '../../verify/released/releases.ts'
+import { LATEST_RELEASE } from '../../harness/released/releases.ts'
 import { type Charts, helmVersions } from './charts.ts'
 import { Release } from './release.ts'
 import type { ChartTest } from './run.ts'

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto'
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { orInstall, works } from '../compat/install.ts'
+import { orInstall, works } from '../../harness/install/provide.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
 
 const RELEASE = 'trixie'

@@ -2,7 +2,7 @@
 
 import path from 'node:path'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { installFromConda } from '../compat/conda.ts'
+import { installFromConda } from '../../harness/install/conda.ts'
 import { cacheDirectory } from './buildah.ts'
 
 const directory = path.join(cacheDirectory, 'docker-compose')

@@ -3,8 +3,8 @@
 
 import { spawn } from 'node:child_process'
 import path from 'node:path'
-import { provide } from '../compat/install.ts'
-import { notRunnable, whyNoNamespaces } from '../not-runnable.ts'
+import { provide } from '../../harness/install/provide.ts'
+import { notRunnable, whyNoNamespaces } from '../../harness/not-runnable.ts'
 import { provideImageTools } from './base.ts'
 import { provideCompose } from './compose.ts'
 import { emulatedRoot, provideEmulator } from './emulated.ts'

@@ -10,8 +10,8 @@
 // machine that can't run every scenario gets the reason and the exit code 77.
 
 import path from 'node:path'
-import { commandLine } from '../../tools/command-line.ts'
-import { notRunnable } from '../not-runnable.ts'
+import { commandLine } from '../../harness/command-line.ts'
+import { notRunnable } from '../../harness/not-runnable.ts'
 import { installPrograms } from './plane/install.ts'
 import { interruptedCode, runInWorld, worldDirectory } from './plane/namespaces.ts'
 import { playInside } from './inside.ts'

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
 import { root, withoutRunner } from '../node/node-process.ts'
-import { notRunnable } from '../not-runnable.ts'
+import { notRunnable } from '../../harness/not-runnable.ts'
 
 if (!existsSync(join(root, '.git'))) process.exit(notRunnable('it needs a git clone'))
 

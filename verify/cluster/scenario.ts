@@ -1,7 +1,7 @@
 // What a scenario is.
 
 import type { Bench } from './bench.ts'
-import type { ClientName } from './clients.ts'
+import type { ClientName } from '../../harness/load/clients.ts'
 
 export interface Scenario {
   readonly name: string

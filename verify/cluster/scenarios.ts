@@ -1,6 +1,6 @@
 // All scenarios, and the selection that CI runs.
 
-import type { ClientName } from './clients.ts'
+import type { ClientName } from '../../harness/load/clients.ts'
 import type { Scenario } from './scenario.ts'
 import { allAtOnce, majorityAtOnce } from './scenarios/at-once.ts'
 import { cascade } from './scenarios/cascade.ts'

@@ -10,8 +10,8 @@ import path from 'node:path'
 import { test, type TestContext } from 'node:test'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { releasedBuild, whyMissing } from '../released/checkout.ts'
-import { RELEASE_0_2 } from '../released/releases.ts'
+import { releasedBuild, whyMissing } from '../../harness/released/checkout.ts'
+import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 const TODAY = path.join(import.meta.dirname, '../../bin/chronik')
 const options = { skip: whyMissing(), timeout: 300_000 }

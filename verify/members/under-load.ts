@@ -9,7 +9,7 @@ import { perform } from '../../src/chaos/perform.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
 import { grow } from '../../src/chaos/scenarios/grow.ts'
 import { shrink } from '../../src/chaos/scenarios/shrink.ts'
-import { commandLine } from '../../tools/command-line.ts'
+import { commandLine } from '../../harness/command-line.ts'
 
 const { values } = commandLine(import.meta.filename, {
   options: { runs: { type: 'string', default: '10' }, seed: { type: 'string', default: '1' } },

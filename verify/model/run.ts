@@ -6,7 +6,7 @@
 // --large takes larger bounds for the sound rules (hours). --variant runs one broken rule and prints the behaviour found.
 // The exit code is 0 only if the sound rules hold and every broken rule is found.
 
-import { commandLine } from '../../tools/command-line.ts'
+import { commandLine } from '../../harness/command-line.ts'
 import { membershipModel } from './membership/model.ts'
 import type { BrokenCheck, Check, Model } from './model.ts'
 import { replicationModel } from './replication/model.ts'

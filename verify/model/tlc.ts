@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { mavenJars, provideJava } from '../../test/compat/install.ts'
+import { mavenJars, provideJava } from '../../harness/install/provide.ts'
 import { run } from '../../src/chaos/processes/process.ts'
 import type { Check } from './model.ts'
 

@@ -17,7 +17,7 @@ import { writeFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
-import { commandLine } from '../../tools/command-line.ts'
+import { commandLine } from '../../harness/command-line.ts'
 import { linesChangedSince } from './changed-lines.ts'
 import type { Mutant } from './find-mutants.ts'
 import { describeKiller, formatKillers, parseKillers, type Killer, type Killers } from './killers.ts'
@@ -53,7 +53,7 @@ async function makeTree(parent: string, name: string, { copies }: Target): Promi
     if (copies.includes(`src/${room}`)) continue
     await symlink(join(ROOT, 'src', room), join(tree, 'src', room))
   }
-  for (const name of ['node_modules', 'tools']) await symlink(join(ROOT, name), join(tree, name))
+  for (const name of ['node_modules', 'harness']) await symlink(join(ROOT, name), join(tree, name))
   await cp(join(ROOT, 'package.json'), join(tree, 'package.json'))
   for (const folder of copies) {
     await mkdir(dirname(join(tree, folder)), { recursive: true })

@@ -9,8 +9,8 @@ import type { OpenBackup } from '../../src/backup/open-backup.ts'
 import { MemoryStore } from '../../src/backup/testing/memory-store.ts'
 import { collected, openWriter, pieceOf, TOPIC_ID, writeChunk } from '../../src/backup/testing/written-backup.ts'
 import { ATTRIBUTES_AT, putInt16, TRANSACTIONAL_BIT } from '../../src/records/batch-header.ts'
-import { releasedSources, whyMissing } from './checkout.ts'
-import { RELEASE_0_2 } from './releases.ts'
+import { releasedSources, whyMissing } from '../../harness/released/checkout.ts'
+import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 const PARTITIONS = [{ partition: 0, offset: 1, leaderEpoch: 3, metadata: null }]
 const GROUP = { group: 'g', topics: [{ name: 't', partitions: PARTITIONS }] }

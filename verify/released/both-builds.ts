@@ -3,9 +3,9 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { releasedSources } from './checkout.ts'
+import { releasedSources } from '../../harness/released/checkout.ts'
 import * as today from './formats/all.ts'
-import type { Release } from './releases.ts'
+import type { Release } from '../../harness/released/releases.ts'
 
 export type Tables = typeof today
 

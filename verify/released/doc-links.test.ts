@@ -6,8 +6,8 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { mentionsIn, whyBroken } from '../../tools/tidy-docs.ts'
-import { whyMissing } from './checkout.ts'
-import { RELEASES } from './releases.ts'
+import { whyMissing } from '../../harness/released/checkout.ts'
+import { RELEASES } from '../../harness/released/releases.ts'
 
 const cwd = join(import.meta.dirname, '../..')
 const skip = process.env['CI'] !== 'true' && whyMissing()

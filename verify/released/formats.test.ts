@@ -18,9 +18,9 @@ import type { MetadataRecord } from '../../src/controller/metadata/metadata-reco
 import { forOlderBuilds } from '../../src/controller/metadata/older-configs.ts'
 import { Simulation } from '../../src/env/sim/simulation.ts'
 import { type BothBuilds, bothBuilds, type Tables } from './both-builds.ts'
-import { whyMissing } from './checkout.ts'
+import { whyMissing } from '../../harness/released/checkout.ts'
 import { plain } from './formats/format.ts'
-import { FIRST_RELEASE, type Release, RELEASES } from './releases.ts'
+import { FIRST_RELEASE, type Release, RELEASES } from '../../harness/released/releases.ts'
 import { talk } from './talk.ts'
 
 const missing = whyMissing()

@@ -31,7 +31,7 @@ import {
 } from './fixture.ts'
 import { Notes, sendAsItIs } from './notes.ts'
 import { readAll } from './read-all.ts'
-import { RELEASES } from './releases.ts'
+import { RELEASES } from '../../harness/released/releases.ts'
 import { type NodesPlace, Reopened } from './reopened.ts'
 import { backupArguments, bucketIn, describeSecurity, storeConfigs, TIERED_TOPIC } from './stores.ts'
 

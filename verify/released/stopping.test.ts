@@ -4,8 +4,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Simulation } from '../../src/env/sim/simulation.ts'
 import { loadProducts, type Build, type RunningNode } from '../sim/cluster/builds.ts'
-import { whyMissing } from './checkout.ts'
-import { FIRST_RELEASE } from './releases.ts'
+import { whyMissing } from '../../harness/released/checkout.ts'
+import { FIRST_RELEASE } from '../../harness/released/releases.ts'
 
 const missing = whyMissing()
 const skip = process.env['CI'] !== 'true' && missing

@@ -12,13 +12,13 @@ import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { runOk, sleep, waitFor } from '../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../src/chaos/processes/server.ts'
-import { releasedBuild } from './checkout.ts'
+import { releasedBuild } from '../../harness/released/checkout.ts'
 import { describeCluster } from './describe.ts'
 import { beginFeatures, fillFeatures, TRANSACTIONAL } from './features.ts'
 import { fixturesDirectory, HTTP_TOKEN, type NotedStores, partitionsOf, writeFixture } from './fixture.ts'
 import { linkTopic } from './link-source.ts'
 import { Notes } from './notes.ts'
-import { findRelease, type Release } from './releases.ts'
+import { findRelease, type Release } from '../../harness/released/releases.ts'
 import {
   backupArguments,
   backupIn,

@@ -1,6 +1,6 @@
 // The report of `npm run verify`: one row for each command. It is also the state from which an interrupted run resumes.
 
-import { markdownTable } from '../../tools/markdown.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const RESULTS = ['passed', 'failed', 'not runnable'] as const
 export type Result = (typeof RESULTS)[number]

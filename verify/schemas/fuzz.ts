@@ -3,7 +3,7 @@
 //   node verify/schemas/fuzz.ts [--seeds 2000] [--seed 1]
 
 import { SchemaFuzzer } from '../../src/schemas/testing/fuzz.ts'
-import { commandLine } from '../../tools/command-line.ts'
+import { commandLine } from '../../harness/command-line.ts'
 import { checkJsonSchemaVerdict } from './json-verdicts.ts'
 
 const { values } = commandLine(import.meta.filename, {

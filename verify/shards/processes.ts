@@ -10,8 +10,8 @@ import { test, type TestContext } from 'node:test'
 import { promisify } from 'node:util'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { releasedBuild, whyMissing } from '../released/checkout.ts'
-import { RELEASE_0_2 } from '../released/releases.ts'
+import { releasedBuild, whyMissing } from '../../harness/released/checkout.ts'
+import { RELEASE_0_2 } from '../../harness/released/releases.ts'
 import { CHRONIK, MachineProcess, until } from './machine-process.ts'
 
 const options = { timeout: 900_000 }

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { whyMissing } from '../released/checkout.ts'
-import { RELEASES } from '../released/releases.ts'
+import { whyMissing } from '../../harness/released/checkout.ts'
+import { RELEASES } from '../../harness/released/releases.ts'
 import { runSeed } from './runner/run.ts'
 
 const missing = whyMissing()

@@ -8,7 +8,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { commandLine } from '../../tools/command-line.ts'
+import { commandLine } from '../../harness/command-line.ts'
 import { CRASHES, FEATURES, type CrashAt, type Feature, type FuzzOptions } from './plan.ts'
 import { describeFailure, fuzzSeed, type FuzzResult } from './run.ts'
 

@@ -5,7 +5,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { kafkaLibraries, provide } from '../install.ts'
+import { kafkaLibraries, provide } from '../../../harness/install/provide.ts'
 
 const HERE = import.meta.dirname
 

@@ -17,7 +17,7 @@ import { MESSAGES, versionsOf } from '../../../src/protocol/testing/catalogue.ts
 import { generate, type Size } from '../../../src/protocol/testing/generate.ts'
 import { fromKafkaJson, toKafkaJson, withRecordSizes } from '../../../src/protocol/testing/kafka-json.ts'
 import { seeded } from '../../../src/protocol/testing/random.ts'
-import { commandLine } from '../../../tools/command-line.ts'
+import { commandLine } from '../../../harness/command-line.ts'
 import { writeFixtures, type Vector } from './fixtures.ts'
 import { Oracle, type KafkaApi, type KafkaError } from './oracle.ts'
 

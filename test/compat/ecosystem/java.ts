@@ -5,7 +5,7 @@ import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'
-import { jarsOf, type Library } from './libraries.ts'
+import { jarsOf, type Library } from '../../../harness/install/java-libraries.ts'
 
 export const SMALL_JVM = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xms32m', '-Xmx1g']
 

@@ -4,7 +4,7 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { orInstall } from '../install.ts'
+import { orInstall } from '../../../harness/install/provide.ts'
 import type { Context } from '../suite.ts'
 import { Program } from '../program.ts'
 

@@ -5,7 +5,13 @@
 
 import path from 'node:path'
 import { LineProgram } from '../../../src/chaos/processes/line-program.ts'
-import { buildGoProgram, builtFrom, javaClasses, kafkaLibraries, newestPython } from '../install.ts'
+import {
+  buildGoProgram,
+  builtFrom,
+  javaClasses,
+  kafkaLibraries,
+  newestPython,
+} from '../../../harness/install/provide.ts'
 
 export type Library = 'java' | 'librdkafka' | 'franz-go' | 'platformatic'
 export type Protocol = 'classic' | 'consumer' | 'share'

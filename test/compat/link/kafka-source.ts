@@ -9,8 +9,8 @@ import { ProcessServer } from '../../../src/chaos/processes/server.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { SECURITY_PROTOCOLS } from '../../../src/security/security-protocol.ts'
 import { SMALL_JVM } from '../ecosystem/java.ts'
-import { jarsOf } from '../ecosystem/libraries.ts'
-import { kafkaLibraries } from '../install.ts'
+import { jarsOf } from '../../../harness/install/java-libraries.ts'
+import { kafkaLibraries } from '../../../harness/install/provide.ts'
 
 export const SOURCE_VERSIONS = ['4.4', '2.8'] as const
 export type SourceVersion = (typeof SOURCE_VERSIONS)[number]

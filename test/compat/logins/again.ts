@@ -1,6 +1,6 @@
 // Clients that know how to log in again go on over the same connection, round after round, and no write fails.
 
-import { clientLogins, type LoginClientName } from '../../../tools/compatibility-logins.ts'
+import { clientLogins, type LoginClientName } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginBench } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'

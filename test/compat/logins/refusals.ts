@@ -1,7 +1,7 @@
 // Who does not belong hears it soon, in words that a person understands, and the log of the node has the reason.
 
 import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
-import { clientLogins, type LoginClientName, type LoginWay } from '../../../tools/compatibility-logins.ts'
+import { clientLogins, type LoginClientName, type LoginWay } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginBench } from '../suites/logins.ts'
 import type { Test } from '../suite.ts'

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { packageRoot } from '../../../src/env/node/package-files.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../../src/chaos/processes/server.ts'
-import type { LoginWay } from '../../../tools/compatibility-logins.ts'
+import type { LoginWay } from '../../../harness/docs/client-logins.ts'
 import type { Access } from './access.ts'
 import { AUDIENCE, ISSUER, TokenIssuer } from './token-issuer.ts'
 

@@ -24,7 +24,7 @@ import { S3Client } from '../../../src/objects/s3-client.ts'
 import { fixedKeys } from '../../../src/objects/s3-keys.ts'
 import type { S3Options } from '../../../src/objects/s3-options.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
-import { commandLine } from '../../../tools/command-line.ts'
+import { commandLine } from '../../../harness/command-line.ts'
 import { ACCESS_KEY, ObjectServer, SECRET_KEY } from '../object-server.ts'
 
 const { values: given } = commandLine(import.meta.filename, {

@@ -13,7 +13,7 @@ import {
 import { objectBody } from '../../../src/objects/object-body.ts'
 import { abortAbandonedUploads } from '../../../src/objects/s3-abandoned-uploads.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
-import { commandLine } from '../../../tools/command-line.ts'
+import { commandLine } from '../../../harness/command-line.ts'
 import { clientOf, PART_BYTES_MIN } from './client-of.ts'
 
 const { values: given } = commandLine(import.meta.filename, {

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { rclone, s3Server, seaweedfs } from '../install.ts'
+import { rclone, s3Server, seaweedfs } from '../../../harness/install/provide.ts'
 
 export const SERVER_KINDS = ['versitygw', 'SeaweedFS', 'rclone'] as const
 export type ServerKind = (typeof SERVER_KINDS)[number]

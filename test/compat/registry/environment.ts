@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { buildGoProgram, builtFrom, cacheDirectory, orInstall, works } from '../install.ts'
+import { buildGoProgram, builtFrom, cacheDirectory, orInstall, works } from '../../../harness/install/provide.ts'
 
 const PYTHON_PACKAGES = [
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',

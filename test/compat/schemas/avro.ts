@@ -7,7 +7,7 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { avroFormat } from '../../../src/schemas/avro/format.ts'
 import { randomAvroPair } from '../../../src/schemas/testing/random-avro.ts'
-import { builtFrom, mavenJars, provideJava } from '../install.ts'
+import { builtFrom, mavenJars, provideJava } from '../../../harness/install/provide.ts'
 
 /** Throws at the first difference, and otherwise returns a summary. */
 export async function compareWithApacheAvro(directory: string, seed: number, count: number): Promise<string> {

@@ -16,7 +16,7 @@ import { builtInProtoFile } from '../../../src/schemas/protobuf/built-ins.ts'
 import { protoScopes } from '../../../src/schemas/protobuf/file.ts'
 import { protobufFormat } from '../../../src/schemas/protobuf/format.ts'
 import { SAMPLE_PROTOS } from '../../../src/schemas/testing/sample-protos.ts'
-import { cacheDirectory } from '../install.ts'
+import { cacheDirectory } from '../../../harness/install/provide.ts'
 
 const PACKAGES = ['grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0']
 

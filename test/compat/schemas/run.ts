@@ -10,7 +10,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { commandLine } from '../../../tools/command-line.ts'
+import { commandLine } from '../../../harness/command-line.ts'
 import { compareWithApacheAvro } from './avro.ts'
 import { compareWithProtoc } from './protobuf.ts'
 

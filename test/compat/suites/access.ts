@@ -13,7 +13,7 @@ import {
 } from '../../../src/security/testing/decision-cases.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { equal } from '../clients/host.ts'
-import { kafkaLibraries } from '../install.ts'
+import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Suite } from '../suite.ts'
 
 const fixture = path.resolve(import.meta.dirname, '../../../src/security/fixtures/kafka-4.3.0-decisions.txt')

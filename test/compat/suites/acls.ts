@@ -4,9 +4,9 @@ import path from 'node:path'
 import kafkajs from 'kafkajs'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { ChronikServer, type Server } from '../../../src/chaos/processes/server.ts'
-import { KafkaServer } from '../../../verify/processes/kafka-server.ts'
+import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { check, equal } from '../clients/host.ts'
-import { kafkaLibraries, newestPython } from '../install.ts'
+import { kafkaLibraries, newestPython } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const SETTINGS = [

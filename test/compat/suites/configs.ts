@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { kafkaLibraries } from '../install.ts'
+import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Suite } from '../suite.ts'
 
 const fixture = path.resolve(import.meta.dirname, '../../../src/base/config/fixtures/kafka-4.4.0.tsv')

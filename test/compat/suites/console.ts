@@ -3,7 +3,7 @@
 
 import path from 'node:path'
 import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
-import { openBrowser } from '../../../verify/processes/browser.ts'
+import { openBrowser } from '../../../harness/browser.ts'
 import { equal } from '../clients/host.ts'
 import { ConsolePage } from '../console-page.ts'
 import type { Context, Suite, Test } from '../suite.ts'

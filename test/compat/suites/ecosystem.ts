@@ -10,7 +10,7 @@ import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
 import { javaProgram } from '../ecosystem/java.ts'
 import type { Program } from '../program.ts'
-import { provideJava } from '../install.ts'
+import { provideJava } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 /** Includes the download of the libraries. */

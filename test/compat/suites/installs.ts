@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync 
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { check } from '../clients/host.ts'
-import { cacheDirectory } from '../install.ts'
+import { cacheDirectory } from '../../../harness/install/provide.ts'
 import { type Finished, run, runOk } from '../../../src/chaos/processes/process.ts'
 import type { Context, Suite, Test } from '../suite.ts'
 

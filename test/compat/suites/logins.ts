@@ -2,7 +2,7 @@
 // log of the node says it.
 
 import path from 'node:path'
-import { clientLogins, type LoginClientName, type LoginWay } from '../../../tools/compatibility-logins.ts'
+import { clientLogins, type LoginClientName, type LoginWay } from '../../../harness/docs/client-logins.ts'
 import { againTest, LOGIN_MS_MAX } from '../logins/again.ts'
 import { commandConfigTests } from '../logins/command-config.ts'
 import { type LoginClient, openLoginClient } from '../logins/login-clients.ts'

@@ -4,10 +4,10 @@
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
-import { commandLines } from '../../../tools/manual-commands.ts'
+import { commandLines } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
 import { Program } from '../program.ts'
-import { orInstall, works } from '../install.ts'
+import { orInstall, works } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 import { followTutorial } from './tutorial.ts'
 

@@ -5,10 +5,10 @@ import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
 import { ended, waitFor } from '../../../src/chaos/processes/process.ts'
-import { KafkaServer } from '../../../verify/processes/kafka-server.ts'
+import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { equal } from '../clients/host.ts'
-import { startMirrorMaker } from '../ecosystem/mirror-maker.ts'
-import { kafkaLibraries } from '../install.ts'
+import { startMirrorMaker } from '../../../harness/kafka/mirror-maker.ts'
+import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const START_MS = 90_000

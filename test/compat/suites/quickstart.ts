@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { QUICKSTART_TOPIC, quickstarts, type Quickstart } from '../../../src/cli/start/quickstart.ts'
 import { check } from '../clients/host.ts'
-import { kafkaLibraries } from '../install.ts'
+import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import { run, runOk } from '../../../src/chaos/processes/process.ts'
 import type { Context, Suite } from '../suite.ts'
 

@@ -2,10 +2,10 @@
 
 import path from 'node:path'
 import { ChronikServer, type Server } from '../../../src/chaos/processes/server.ts'
-import { KafkaServer } from '../../../verify/processes/kafka-server.ts'
+import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { check, equal } from '../clients/host.ts'
 import { askAboutQuotas } from '../clients/quota-requests.ts'
-import { kafkaLibraries } from '../install.ts'
+import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 /** A second's worth at once, so that a short run shows the rate. */

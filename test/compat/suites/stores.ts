@@ -3,7 +3,7 @@
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
-import type { Need } from '../install.ts'
+import type { Need } from '../../../harness/install/provide.ts'
 import { SERVER_KINDS, type ServerKind } from '../objects/server-commands.ts'
 import { BUCKET, StoreTrial, TRIAL_PORTS } from '../objects/store-trial.ts'
 import type { Suite } from '../suite.ts'

@@ -4,7 +4,7 @@
 import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import { KILL_RUN_TIMEOUT_MS, type Pipeline, runUnderKills } from '../exactly-once/kill-run.ts'
-import { buildGoProgram, builtFrom, javaClasses, kafkaLibraries } from '../install.ts'
+import { buildGoProgram, builtFrom, javaClasses, kafkaLibraries } from '../../../harness/install/provide.ts'
 import { Program } from '../program.ts'
 import type { Context, Suite } from '../suite.ts'
 

@@ -4,7 +4,7 @@
 import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
-import { showsOutput, transcript } from '../../../tools/manual-commands.ts'
+import { showsOutput, transcript } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
 import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'

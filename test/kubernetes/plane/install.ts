@@ -1,9 +1,9 @@
 // Brings the programs of a control plane onto this machine: Kubernetes, etcd and Helm from conda-forge, nftables from Debian.
 
 import path from 'node:path'
-import { installFromConda } from '../../compat/conda.ts'
-import { provide } from '../../compat/install.ts'
-import { whyNoNamespaces } from '../../not-runnable.ts'
+import { installFromConda } from '../../../harness/install/conda.ts'
+import { provide } from '../../../harness/install/provide.ts'
+import { whyNoNamespaces } from '../../../harness/not-runnable.ts'
 
 const packages = ['kubernetes-server=1.34.3', 'kubernetes-client=1.34.3', 'kubernetes-helm=4.2.0', 'etcd=3.4.16']
 const cache = path.resolve(import.meta.dirname, '../../../.cache/kubernetes')

@@ -13,8 +13,8 @@ import {
 } from 'node:fs'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { releasedBuild } from '../../../verify/released/checkout.ts'
-import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../verify/released/releases.ts'
+import { releasedBuild } from '../../../harness/released/checkout.ts'
+import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
 import { imageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 

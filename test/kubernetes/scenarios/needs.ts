@@ -1,6 +1,6 @@
 // What scenarios with pods need beside the control plane.
 
-import { provide } from '../../compat/install.ts'
+import { provide } from '../../../harness/install/provide.ts'
 import { provideImageTools } from '../../image/base.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { installContainerPrograms } from '../kubelet/install.ts'

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { get } from 'node:https'
-import { whyMissing } from '../../../verify/released/checkout.ts'
-import { LATEST_RELEASE } from '../../../verify/released/releases.ts'
+import { whyMissing } from '../../../harness/released/checkout.ts'
+import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
 import { releasedChart } from '../../helm/released-chart.ts'
 import { imageStore } from '../kubelet/image-store.ts'

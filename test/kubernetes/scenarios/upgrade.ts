@@ -1,6 +1,6 @@
 // A released build becomes today's and goes back, each with its own chart and image.
 
-import { LATEST_RELEASE } from '../../../verify/released/releases.ts'
+import { LATEST_RELEASE } from '../../../harness/released/releases.ts'
 import { firstReleaseImage, latestReleaseImage, repository, todaysImage, type PodImage } from './images.ts'
 import type { Installation } from './installation.ts'
 import type { Shaking } from './shaking.ts'

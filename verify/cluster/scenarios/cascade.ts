@@ -3,11 +3,11 @@
 // acknowledged is there.
 
 import { describe, TOPIC, type Bench } from '../bench.ts'
-import { clients } from '../clients.ts'
+import { clients } from '../../../harness/load/clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { Direct } from '../../../src/chaos/clients/direct.ts'
 import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
-import { table } from '../figures.ts'
+import { table } from '../../../harness/load/figures.ts'
 import type { Scenario } from '../scenario.ts'
 
 const PER_PHASE = 50

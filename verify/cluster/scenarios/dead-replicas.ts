@@ -3,9 +3,9 @@
 
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { describe, type Bench } from '../bench.ts'
-import { clients } from '../clients.ts'
+import { clients } from '../../../harness/load/clients.ts'
 import type { Delivery } from '../../../src/chaos/clients/driver.ts'
-import { table } from '../figures.ts'
+import { table } from '../../../harness/load/figures.ts'
 import type { Scenario } from '../scenario.ts'
 
 const TIMEOUT_MS = 5_000

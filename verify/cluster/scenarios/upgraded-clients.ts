@@ -12,7 +12,7 @@ import { Cluster } from '../../../src/client/cluster.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'
 import { TransactionError } from '../../../src/client/transactions/transaction-error.ts'
 import { initialized, transact, workOn } from '../../../src/server/testing/transaction-script.ts'
-import type { Release } from '../../released/releases.ts'
+import type { Release } from '../../../harness/released/releases.ts'
 import type { Bench } from '../bench.ts'
 
 const TOPIC = 'transfers'

@@ -2,7 +2,7 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { Level } from '../../../src/base/format-level.ts'
-import { findRelease, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../released/releases.ts'
+import { findRelease, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
 import { planTiering } from './bucket.ts'
 import type { Build } from './builds.ts'
 import { TIER_PACE } from '../features/operators/plan.ts'

@@ -4,8 +4,8 @@ import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Chronik } from '../../../src/server/chronik.ts'
 import type { ChronikOptions } from '../../../src/server/options.ts'
-import { releasedSources } from '../../released/checkout.ts'
-import type { Release, ReleasedVersion } from '../../released/releases.ts'
+import { releasedSources } from '../../../harness/released/checkout.ts'
+import type { Release, ReleasedVersion } from '../../../harness/released/releases.ts'
 
 export type Build = 'today' | 'released'
 /** How many builds a seed's nodes run. A version means two: today's and that release. */

@@ -2,7 +2,7 @@
 
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
-import type { ReleasedVersion } from '../../released/releases.ts'
+import type { ReleasedVersion } from '../../../harness/released/releases.ts'
 import { DISK_BUGS } from '../features/replication/bugs/disk.ts'
 import { BATCHING_BUGS } from '../features/replication/bugs/batching.ts'
 import { CONSENSUS_BUGS } from '../features/replication/bugs/consensus.ts'

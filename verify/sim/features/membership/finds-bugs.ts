@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { whyMissing } from '../../../released/checkout.ts'
+import { whyMissing } from '../../../../harness/released/checkout.ts'
 import { MEMBERSHIP_BUGS } from './bugs.ts'
 import { runMembershipSeed } from './feature.ts'
 

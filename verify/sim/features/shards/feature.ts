@@ -9,7 +9,7 @@ import { Cluster } from '../../../../src/client/cluster.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import { StopOrder } from '../../../../src/peers/stop-order.ts'
 import { Simulation } from '../../../../src/env/sim/simulation.ts'
-import { commandLine } from '../../../../tools/command-line.ts'
+import { commandLine } from '../../../../harness/command-line.ts'
 import { FOUNDERS, kafkaOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {

@@ -6,7 +6,7 @@ import type { ProducerRecord } from '../../../../../src/client/producer/producer
 import { ProduceError } from '../../../../../src/client/producer/produce-batch.ts'
 import { PRODUCER_DEFAULTS, type ProducerOptions } from '../../../../../src/client/producer/producer-options.ts'
 import type { CallOutcome, Produce, SentRecord } from '../../../../../src/chaos/history/history.ts'
-import { FIRST_RELEASE } from '../../../../released/releases.ts'
+import { FIRST_RELEASE } from '../../../../../harness/released/releases.ts'
 import { PipeliningProducer } from './pipelined-producer.ts'
 import type { ProducerPlan } from '../../../cluster/plan.ts'
 import { pause, TOPIC, type Client } from '../workload.ts'

@@ -2,7 +2,7 @@
 // may still break its own rules.
 
 import { type Browser, chromium, type Page } from 'playwright-core'
-import { runOk } from '../../src/chaos/processes/process.ts'
+import { runOk } from '../src/chaos/processes/process.ts'
 
 const SHOWN_MS_MAX = 10_000
 

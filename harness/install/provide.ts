@@ -7,7 +7,7 @@ import path from 'node:path'
 import { run } from '../../src/chaos/processes/process.ts'
 import { installFromConda } from './conda.ts'
 
-const here = import.meta.dirname
+const here = path.resolve(import.meta.dirname, '../../test/compat')
 export const cacheDirectory = path.resolve(here, '../../.cache/compat')
 export const kafkaLibraries = path.join(cacheDirectory, 'kafka')
 const systemPython = '/usr/bin/python3'
@@ -137,7 +137,7 @@ export async function provideJava(): Promise<string | undefined> {
 
 /** Kafka's jars, complete or not at all: they are copied beside and then renamed. */
 async function provideKafka(): Promise<string | undefined> {
-  const pom = path.join(here, 'pom.xml')
+  const pom = path.join(import.meta.dirname, 'pom.xml')
   const version = /<kafka.version>(.*)<\/kafka.version>/.exec(readFileSync(pom, 'utf8'))?.[1] ?? ''
   const have = existsSync(kafkaLibraries) ? readdirSync(kafkaLibraries) : []
   if (have.includes(`kafka_2.13-${version}.jar`)) return undefined
@@ -169,7 +169,7 @@ export async function mavenJars(
 
 /** The directory of the compiled Java client; its name follows its sources and Kafka's version. */
 export function javaClasses(): string {
-  return builtFrom('classes', [...javaSources(), path.join(here, 'pom.xml')])
+  return builtFrom('classes', [...javaSources(), path.join(import.meta.dirname, 'pom.xml')])
 }
 
 /** The program of the Go clients; its name follows its sources and their versions. */

@@ -1,7 +1,7 @@
 // All clients that `npm run failures` knows: those of `load-clients.ts` and more, with what each needs on the machine.
 
 import path from 'node:path'
-import { newestPython, type Need } from '../../test/compat/install.ts'
+import { newestPython, type Need } from '../install/provide.ts'
 import {
   clientProgram,
   idempotentClient,

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { jarsOf } from './libraries.ts'
+import { jarsOf } from '../install/java-libraries.ts'
 
 /** Its defaults, but for the intervals, and for the replicas of its own topics on single nodes. */
 export async function startMirrorMaker(

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { cacheDirectory, mavenJars } from '../install.ts'
+import { cacheDirectory, mavenJars } from './provide.ts'
 
 const kafka = (name: string, version = '4.4.0'): string => `org.apache.kafka:${name}:${version}`
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
