@@ -110,6 +110,8 @@ const canaries: Readonly<Record<string, readonly SourceFile[]>> = {
     { path: 'ops/alerts.yaml', text: 'runbook: docs/guides/a.md#missing' },
   ],
   'doc-index': [{ path: 'docs/guides/a.md', text: '# Not listed' }],
+  'decision-index': [{ path: 'docs/decisions/0001-x.md', text: '# 0001: Not in the index\n' }],
+  'module-map': [{ path: 'docs/ARCHITECTURE.md', text: '## Modules\n\n  block:row1 base end\n\n| `base` | all |\n' }],
   pins: [{ path: 'package.json', text: '{"devDependencies":{"a":"^1.2.3"}}' }],
   declared: [
     { path: 'src/base/x.ts', text: "import a from 'undeclared'\n" },

@@ -4,6 +4,7 @@
 import { dirname, join, normalize } from 'node:path/posix'
 import { type Lock, missingFromLock } from './complete-lock.ts'
 import { mayImport, rooms } from './layers.ts'
+import { decisionIndex, moduleMap } from './tidy-design-docs.ts'
 import { docIndex, docLinks } from './tidy-docs.ts'
 
 export interface SourceFile {
@@ -390,6 +391,8 @@ export const rules: readonly Rule[] = [
   namesOnce,
   docLinks,
   docIndex,
+  decisionIndex,
+  moduleMap,
   pins,
   declared,
   licences,
