@@ -5,7 +5,7 @@
 
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
-import type { Rpc } from '../peers/rpc.ts'
+import type { RpcTransport } from '../peers/rpc.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
@@ -65,7 +65,7 @@ export interface BrokerOptions {
   readonly groups: GroupApi & GroupCoordinatorControl
   readonly authorizer: Authorizer
   /** RPCs to and from the other nodes. Absent: there are none. */
-  readonly calls?: Pick<Rpc, 'call' | 'handle'> | undefined
+  readonly calls?: RpcTransport | undefined
   /** Absent: this node has no object store. */
   readonly olderRecordsOf?: RemoteLogOf | undefined
   /** Absent: nothing is counted. */

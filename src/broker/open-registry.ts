@@ -2,7 +2,7 @@
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
-import type { Rpc } from '../peers/rpc.ts'
+import type { RpcTransport } from '../peers/rpc.ts'
 import { internalTopic, SCHEMAS_TOPIC } from '../controller/internal-topics.ts'
 import { levelOf, logIdOf } from '../controller/metadata/metadata-image.ts'
 import { ErrorCode, isRetriable } from '../protocol/error-codes.ts'
@@ -12,7 +12,7 @@ import { inRounds } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'authorizer'> & {
-  readonly calls?: Pick<Rpc, 'call' | 'handle'> | undefined
+  readonly calls?: RpcTransport | undefined
   readonly metrics?: Metrics | undefined
 }
 

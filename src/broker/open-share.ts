@@ -1,12 +1,12 @@
 // Connects the data path of share groups (`src/share`) with this node's partitions and the cluster's metadata.
 
-import { Level } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { CommandResult } from '../controller/commands.ts'
 import { internalTopic, SHARE_STATE_TOPIC } from '../controller/internal-topics.ts'
 import { levelOf, logIdOf, type MetadataChange, type TopicImage } from '../controller/metadata/metadata-image.ts'
 import { groupPartition } from '../groups/group-partition.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
+import { SHARE_PAUSE_RPC } from '../share/fetch/pause-calls.ts'
 import { SHARE_SUCCESS, type ShareCluster, type ShareOutcome, type ShareTopic } from '../share/ports.ts'
 import { Share } from '../share/share.ts'
 import { inRounds } from './group-metadata.ts'
@@ -60,7 +60,7 @@ function shareCluster(options: OpenShareOptions): ShareCluster {
     stateTopic,
     shardOf: groupPartition,
     pausablePeers: () => {
-      if (levelOf(controller.image) < Level.SHARE_PAUSES) return []
+      if (levelOf(controller.image) < SHARE_PAUSE_RPC.since) return []
       const nodes = Array.from(controller.image.brokers.values(), ({ nodeId }) => nodeId)
       return nodes.filter((node) => node !== host.nodeId && host.isUp(node))
     },

@@ -2,7 +2,7 @@
 
 import { Level } from '../base/format-level.ts'
 import { Metrics } from '../base/metrics/registry.ts'
-import type { Rpc } from '../peers/rpc.ts'
+import type { RpcTransport } from '../peers/rpc.ts'
 import { internalTopic } from '../controller/internal-topics.ts'
 import {
   levelOf,
@@ -21,7 +21,7 @@ import { inRounds } from './group-metadata.ts'
 import type { Services } from './services.ts'
 
 type Parts = Pick<Services, 'env' | 'host' | 'controller' | 'partitions' | 'producerIds'> & {
-  readonly calls?: Pick<Rpc, 'call' | 'handle'> | undefined
+  readonly calls?: RpcTransport | undefined
   readonly metrics?: Metrics | undefined
 }
 

@@ -1,7 +1,7 @@
 // The commands that change access rules. Each may be about thousands of them, which are changed piece by piece.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import {
   type AclBinding,
   type AclBindingFilter,

@@ -14,7 +14,7 @@ import {
 import { validateGroupConfigs } from '../base/config/validate-group.ts'
 import { Level } from '../base/format-level.ts'
 import { isLinked, isLocalConfig, linkedTopicMessage } from '../base/topic-link.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import {
   type CommandResult,

@@ -18,7 +18,7 @@ import {
   type TopicLink,
 } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import { LinkAction, linkChange } from '../protocol/messages/link.ts'
 import type { Out, TypeNode } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'

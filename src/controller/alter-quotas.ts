@@ -1,7 +1,7 @@
 // Quotas of clients are set and removed (KIP-546), as Kafka's ClientQuotaControlManager decides it.
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { quotaEntityKey, quotaEntityProblem, quotaValueProblem } from '../security/client-quota.ts'
 import { type CommandResult, commandResult, DONE, failed, validateOnlyOption } from './commands.ts'

@@ -2,7 +2,7 @@
 // mechanisms.
 
 import { Level } from '../base/format-level.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type DelegationToken, isSamePrincipal } from '../security/delegation-token.ts'
 import {

@@ -1,6 +1,6 @@
 // How a command travels to the active controller, and its result back: versioned JSON. Commands are rare and small.
 
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import { type ArgsOf, type CommandName, COMMANDS } from './command-table.ts'
 
 export interface CommandCall {

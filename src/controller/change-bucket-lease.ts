@@ -2,7 +2,7 @@
 
 import type { BucketLeaseChange } from '../base/bucket-lease.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, defineCommand, DONE, failed } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'

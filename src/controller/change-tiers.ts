@@ -3,7 +3,7 @@
 
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { TierChange, TierState } from '../base/tier-state.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, DONE, failed } from './commands.ts'
 import { defineBatchCommand } from './in-pieces.ts'

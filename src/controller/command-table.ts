@@ -1,7 +1,7 @@
 // The one table of controller commands. Their methods, codec, forwarding and fixture check are derived from it. The keys are sent to
 // other nodes, so they never change.
 
-import type * as json from '../protocol/json.ts'
+import type { json } from '../protocol/json.ts'
 import { aclCommands } from './acl-commands.ts'
 import { configCommands } from './alter-configs.ts'
 import { linkCommands } from './alter-links.ts'

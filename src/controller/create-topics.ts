@@ -4,7 +4,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { validateTopicConfigs } from '../base/config/validate.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'

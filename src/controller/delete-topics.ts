@@ -3,7 +3,7 @@
 import { Level } from '../base/format-level.ts'
 import { isLinked, linkedTopicMessage } from '../base/topic-link.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import { ZERO_UUID } from '../protocol/schema.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, DONE, failed, RESULT_FIELDS, validateOnlyOption } from './commands.ts'

@@ -5,7 +5,7 @@
 import { repeated } from '../base/repeated.ts'
 import type { Timers } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import {
   type Command,
   type CommandContext,

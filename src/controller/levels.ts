@@ -4,7 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { isKnown, Level, LEVEL_FEATURE, type LevelRange, rangeText } from '../base/format-level.ts'
 import { KAFKA_FEATURES } from '../base/kafka-features.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import type { Decision } from '../replicated-log/state-machine.ts'
 import { type CommandResult, commandResult, defineCommand, DONE, failed, validateOnlyOption } from './commands.ts'
 import { levelOf, type MetadataImage } from './metadata/metadata-image.ts'

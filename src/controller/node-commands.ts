@@ -2,7 +2,7 @@
 
 import { Level } from '../base/format-level.ts'
 import { firstProducerId } from '../base/producer-id-leap.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import {
   type CommandResult,
   commandResult,

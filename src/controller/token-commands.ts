@@ -3,7 +3,7 @@
 
 import { LONG_MAX } from '../base/config/definition.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
-import * as json from '../protocol/json.ts'
+import { json } from '../protocol/json.ts'
 import { belongsTo, type DelegationToken } from '../security/delegation-token.ts'
 import type { Principal } from '../security/principal.ts'
 import {

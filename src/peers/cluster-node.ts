@@ -32,7 +32,7 @@ export interface ClusterTiming {
 }
 
 export interface ClusterNodeOptions {
-  readonly env: Pick<Env, 'clock' | 'timers' | 'random'>
+  readonly env: Pick<Env, 'clock' | 'timers' | 'random'> & Partial<Pick<Env, 'log'>>
   readonly nodeId: NodeId
   readonly store: Pick<
     Store,
@@ -103,6 +103,7 @@ export class ClusterNode {
     this.bootId = Buffer.from(env.random.bytes(16)).toString('base64url')
     this.calls = new Rpc({
       timers: env.timers,
+      log: env.log,
       send: (to, frame) => this.#hasRoomForCall(to) && this.send(to, 'control', frame),
     })
     const own = { levels, version: VERSION, knownForMs: () => store.levelAge.ms }
@@ -113,7 +114,7 @@ export class ClusterNode {
       calls: this.calls,
       isUp: (peer) => this.isUp(peer),
       bootIdOf: (peer) => this.bootIdOf(peer),
-      lastCallOf: (peer) => this.#levels.of(peer)?.lastCall,
+      buildOf: (peer) => this.#levels.of(peer),
     })
   }
 

@@ -4,10 +4,11 @@
 import type { NodeId } from '../base/brand.ts'
 import { Level, type LevelRange } from '../base/format-level.ts'
 import type { Clock, Timer, Timers } from '../env/env.ts'
-import { decodeVersioned, encodeVersioned, versioned } from '../protocol/message.ts'
 import { field, int16, int64, string } from '../protocol/schema.ts'
-import { type Rpc, isNoMethod } from './rpc.ts'
-import { CallMethod, LAST_CALL_METHOD } from './methods.ts'
+import { defineRpc } from './define-rpc.ts'
+import { emptyBody, structBody } from './rpc-bodies.ts'
+import { isNoMethod, type RpcTransport } from './rpc.ts'
+import { LAST_CALL_METHOD } from './methods.ts'
 
 /** What a process says of itself. */
 export interface BuildFacts {
@@ -26,24 +27,28 @@ const WITHOUT_LEVELS = { levels: { min: Level.FIRST, max: Level.FIRST }, version
 const ANSWER_MS_MAX = 1_000
 const AGAIN_MS = 200
 
-const buildMessage = versioned({
-  name: 'BuildFacts',
-  versions: [0, 1],
-  flexibleSince: 0,
-  fields: [
-    field('min', int16),
-    field('max', int16),
-    field('version', string),
-    /** For how long the builds there have known the latest level. */
-    field('knownForMs', int64, { since: 1, default: 0 }),
-    field('lastCall', int16, { tag: 0, default: 0 }),
-  ],
+export const BUILD_RPC = defineRpc({
+  name: 'BUILD',
+  since: Level.FIRST,
+  request: emptyBody,
+  response: structBody(
+    'BuildFacts',
+    [
+      field('min', int16),
+      field('max', int16),
+      field('version', string),
+      /** For how long the builds there have known the latest level. */
+      field('knownForMs', int64, { since: 1, default: 0 }),
+      field('lastCall', int16, { tag: 0, default: 0 }),
+    ],
+    { version: 1, newerAs: 'last' },
+  ),
 })
 
 export interface PeerLevelsOptions {
   readonly clock: Clock
   readonly timers: Timers
-  readonly calls: Pick<Rpc, 'handle' | 'call'>
+  readonly calls: RpcTransport
   readonly own: { readonly levels: LevelRange; readonly version: string; readonly knownForMs: () => number }
 }
 
@@ -54,11 +59,10 @@ export class PeerLevels {
 
   constructor(options: PeerLevelsOptions) {
     this.#options = options
-    options.calls.handle(CallMethod.BUILD, () => {
+    BUILD_RPC.serve(options.calls, () => {
       const { levels, version } = options.own
       const knownForMs = Math.floor(options.own.knownForMs())
-      const facts = { ...levels, version, knownForMs, lastCall: LAST_CALL_METHOD }
-      return Promise.resolve(encodeVersioned(buildMessage, 1, facts))
+      return { ...levels, version, knownForMs, lastCall: LAST_CALL_METHOD }
     })
   }
 
@@ -95,14 +99,11 @@ export class PeerLevels {
     if (asked === undefined) return
     const { calls, clock } = this.#options
     try {
-      const body = await calls.call(peer, CallMethod.BUILD, new Uint8Array(), ANSWER_MS_MAX)
-      // A later build may say more.
-      const { value } = decodeVersioned(buildMessage, body, { newerAs: 'last' })
-      const { min, max, version, knownForMs, lastCall } = value
+      const { min, max, version, knownForMs, lastCall } = await BUILD_RPC.call(calls, peer, null, ANSWER_MS_MAX)
       const knownSinceMs = clock.monotonicMs() - knownForMs
       asked.facts = { levels: { min, max }, version, knownSinceMs, lastCall }
     } catch (error) {
-      if (isNoMethod(error, CallMethod.BUILD)) {
+      if (isNoMethod(error, BUILD_RPC.id)) {
         asked.facts = { ...WITHOUT_LEVELS, knownSinceMs: clock.monotonicMs() }
       }
       // Whatever else went wrong says nothing of the build.

@@ -4,7 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
 import type { Timers } from '../env/env.ts'
+import { json } from '../protocol/json.ts'
 import { Reader } from '../protocol/reader.ts'
+import { defineRpc, type RpcDefinitionOptions } from './define-rpc.ts'
+import { jsonBody } from './rpc-bodies.ts'
 import { CallError, Rpc } from './rpc.ts'
 
 const ONE = asNodeId(1)
@@ -18,6 +21,7 @@ class Pair {
   readonly timers = new Set<() => void>()
   /** Frames wait here while the connection is `held`. */
   readonly held: (() => void)[] = []
+  readonly logged: unknown[] = []
   state: 'up' | 'held' | 'down' = 'up'
   one: Rpc = this.#calls(ONE, TWO, () => this.two)
   readonly two: Rpc = this.#calls(TWO, ONE, () => this.one)
@@ -32,6 +36,7 @@ class Pair {
     }
     return new Rpc({
       timers,
+      log: { error: (_message, fields) => void this.logged.push(fields?.['error']) },
       send: (to, frame) => {
         assert.equal(to, peer)
         const deliver = (): void => {
@@ -167,4 +172,55 @@ test('what a process asked is not answered to the one that took its place', asyn
   await arrived()
   answers[1]!(Buffer.from('now'))
   assert.equal(await call, 'now')
+})
+
+const numbers = jsonBody(json.array(json.number))
+const testRpc = (options: Partial<Pick<RpcDefinitionOptions<never, never>, 'name' | 'kind' | 'since'>> = {}) =>
+  defineRpc({ name: 'WATCH', since: 1, request: numbers, response: numbers, ...options })
+
+test('a malformed request fails without reaching the handler, and is logged once per session', async () => {
+  const [pair, rpc] = [new Pair(), testRpc()]
+  rpc.serve(pair.two, (request, from) => [...request, from])
+  const message = 'node 1 sent a malformed WATCH request: body[1] must be a number'
+  await assert.rejects(pair.call('[1,"2"]'), new CallError(message))
+  await failsWith(pair.call('[1,'), /malformed WATCH request: .*JSON/)
+  assert.deepEqual(pair.logged, [message])
+  assert.deepEqual(await rpc.call(pair.one, TWO, [5], 100), [5, 1])
+  pair.restartOne()
+  rpc.serve(
+    pair.two,
+    () => assert.fail('the request is malformed'),
+    (refusal) => [refusal.length],
+  )
+  assert.equal(await pair.call('[1,"2"]'), `[${message.length}]`)
+  assert.deepEqual(pair.logged, [message, message])
+})
+
+test('a malformed response is an unknown outcome', async () => {
+  const [pair, rpc] = [new Pair(), testRpc()]
+  pair.two.handle(rpc.id, async () => Buffer.from('{}'))
+  const message = 'node 2 sent a malformed WATCH response: body must be an array'
+  await failsWith(rpc.call(pair.one, TWO, [], 100), new RegExp(`^${message}$`))
+  assert.equal(await rpc.tryCall(pair.one, TWO, [], 100), undefined)
+  assert.deepEqual(pair.logged, [message])
+})
+
+test('RPCs that share a number are told apart by the first byte', async () => {
+  const pair = new Pair()
+  for (const kind of [0, 1]) testRpc({ kind }).serve(pair.two, (request) => [kind, ...request])
+  assert.deepEqual(await testRpc({ kind: 0 }).call(pair.one, TWO, [5], 100), [0, 5])
+  assert.equal(await pair.call('\x01[5]'), '[1,5]')
+  await failsWith(testRpc({ kind: 2 }).call(pair.one, TWO, [], 100), /the kind of RPC 2 is unknown/)
+})
+
+test('a peer supports an RPC if its build has the number and knows the level', () => {
+  const build = (lastCall: number, max: number) => ({ lastCall, levels: { min: 1, max } })
+  const late = testRpc({ name: 'CATCH_UPS', since: 12 })
+  const builds = [undefined, build(19, 12), build(20, 11), build(20, 12)]
+  assert.deepEqual(
+    builds.map((one) => late.isSupportedBy(one)),
+    [false, false, false, true],
+  )
+  assert.ok(testRpc({ name: 'ACCEPT_NEW_DISK' }).isSupportedBy(build(0, 1)))
+  assert.ok(!testRpc({ name: 'BUILD' }).isSupportedBy(build(0, 1)))
 })

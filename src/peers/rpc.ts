@@ -1,16 +1,16 @@
-// Calls from one node to another: a request by method number and its answer, over the control lane. For what is rare (the
-// controller's commands); anything frequent has its own messages.
+// The transport of RPCs between nodes: it carries the bytes of a request and of its response over the control lane. Modules use it through
+// their definitions (`define-rpc.ts`). Raft's frequent messages have frames of their own.
 //
 // CALL: u8 kind, u32 call, u16 method, body. ANSWER: u8 kind, u32 call, u8 status, body (0: the result; 1: why it failed, as text).
 // Each end counts its own calls; an answer that nobody waits for is dropped.
 
 import type { NodeId } from '../base/brand.ts'
-import type { Timer, Timers } from '../env/env.ts'
+import type { Logger, Timer, Timers } from '../env/env.ts'
 import type { Reader } from '../protocol/reader.ts'
 import { Writer } from '../protocol/writer.ts'
 import { FrameKind } from './frame-kinds.ts'
 
-/** The node could not be reached, went away, or took too long: whether it did what was asked is unknown. */
+/** The node could not be reached, went away, took too long, or gave no valid response: whether it did what was asked is unknown. */
 export class CallError extends Error {
   override readonly name = 'CallError'
 }
@@ -27,8 +27,17 @@ const noMethod = (method: number): string => `no method ${method} here yet`
 
 export type CallHandler = (from: NodeId, body: Uint8Array) => Promise<Uint8Array>
 
+export interface RpcTransport {
+  /** Fails with CallError. */
+  call(to: NodeId, method: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>
+  /** With `kind`, the handler gets only the requests that begin with that byte. */
+  handle(method: number, handler: CallHandler, kind?: number): void
+  reportMalformed?(peer: NodeId, method: number, error: CallError): void
+}
+
 export interface RpcOptions {
   readonly timers: Timers
+  readonly log?: Pick<Logger, 'error'> | undefined
   readonly send: (to: NodeId, frame: readonly Uint8Array[]) => boolean
 }
 
@@ -43,10 +52,14 @@ const CLOSING = 'this node is closing'
 /** Calls that one peer may have in work here. */
 const IN_WORK_MAX = 256
 
-export class Rpc {
+export class Rpc implements RpcTransport {
   readonly #timers: Timers
+  readonly #log: RpcOptions['log']
   readonly #send: RpcOptions['send']
-  readonly #handlers = new Map<number, CallHandler>()
+  /** By method, then by kind. */
+  readonly #handlers = new Map<number, Map<number | undefined, CallHandler>>()
+  /** The methods in which a peer has sent a malformed body during its present session. */
+  readonly #malformed = new Map<NodeId, Set<number>>()
   readonly #pending = new Map<number, Pending>()
   readonly #inWork = new Map<NodeId, number>()
   /** How often the sessions with a peer ended. */
@@ -56,14 +69,22 @@ export class Rpc {
 
   constructor(options: RpcOptions) {
     this.#timers = options.timers
+    this.#log = options.log
     this.#send = options.send
   }
 
-  handle(method: number, handler: CallHandler): void {
-    this.#handlers.set(method, handler)
+  handle(method: number, handler: CallHandler, kind?: number): void {
+    this.#handlers.set(method, (this.#handlers.get(method) ?? new Map()).set(kind, handler))
   }
 
-  /** Fails with CallError. */
+  /** Logs once per method and session, because callers retry. */
+  reportMalformed(peer: NodeId, method: number, error: CallError): void {
+    const methods = this.#malformed.get(peer) ?? new Set()
+    if (methods.has(method)) return
+    this.#malformed.set(peer, methods.add(method))
+    this.#log?.error('a peer sent a malformed RPC message; please report this', { peer, error: error.message })
+  }
+
   call(to: NodeId, method: number, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const id = this.#next++ % 0xffff_ffff
@@ -108,6 +129,7 @@ export class Rpc {
   /** The connections with the peer ended: what it asked until now is answered no more, since another process may ask next. */
   sessionEnded(node: NodeId): void {
     this.#sessions.set(node, this.#sessionOf(node) + 1)
+    this.#malformed.delete(node)
     this.peerDown(node)
   }
 
@@ -132,8 +154,10 @@ export class Rpc {
   async #serve(from: NodeId, id: number, method: number, body: Uint8Array): Promise<void> {
     if (this.#closed) return this.#answer(from, id, 1, text(CLOSING))
     const inWork = this.#inWork.get(from) ?? 0
-    const handler = this.#handlers.get(method)
-    if (handler === undefined) return this.#answer(from, id, 1, text(noMethod(method)))
+    const kinds = this.#handlers.get(method)
+    if (kinds === undefined) return this.#answer(from, id, 1, text(noMethod(method)))
+    const handler = kinds.get(undefined) ?? kinds.get(body[0])
+    if (handler === undefined) return this.#answer(from, id, 1, text(`the kind of RPC ${body[0]} is unknown`))
     if (inWork >= IN_WORK_MAX) return this.#answer(from, id, 1, text('too many calls in work'))
     this.#inWork.set(from, inWork + 1)
     const session = this.#sessionOf(from)

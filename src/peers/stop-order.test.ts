@@ -8,6 +8,9 @@ import { CallError, type CallHandler } from './rpc.ts'
 import { CallMethod } from './methods.ts'
 import { StopOrder } from './stop-order.ts'
 
+const buildWith = (lastCall: number | undefined) =>
+  lastCall === undefined ? undefined : { levels: { min: 1, max: 1 }, lastCall }
+
 /** Nodes whose calls arrive when the test says so. */
 class Nodes {
   readonly ids: readonly NodeId[]
@@ -44,7 +47,7 @@ class Nodes {
       },
       isUp: (peer) => !this.down.has(peer),
       bootIdOf: (peer) => (this.down.has(peer) ? undefined : `${this.boots.get(peer)}`),
-      lastCallOf: (peer) => (this.lastCalls.has(peer) ? this.lastCalls.get(peer) : CallMethod.STOPPING),
+      buildOf: (peer) => buildWith(this.lastCalls.has(peer) ? this.lastCalls.get(peer) : CallMethod.STOPPING),
     })
     this.orders.set(id, order)
     for (const other of this.orders.values()) if (other !== order) other.peerUp(id)
@@ -200,7 +203,7 @@ test('what nodes tell each other keeps its bytes', async () => {
     },
     isUp: () => true,
     bootIdOf: () => 'boot',
-    lastCallOf: () => CallMethod.STOPPING,
+    buildOf: () => buildWith(CallMethod.STOPPING),
   })
   const answer = await handler!(two, Buffer.from('0000' + '0000000000000007' + '01' + '00', 'hex'))
   assert.equal(Buffer.from(answer).toString('hex'), '0000' + '0000000000000000' + '00' + reaches)

@@ -3,18 +3,17 @@
 // at least one knows of the other before it goes, and both agree on the order. Builds that know nothing of this go when they are told.
 
 import type { NodeId } from '../base/brand.ts'
-import { decodeVersioned, encodeVersioned, versioned } from '../protocol/message.ts'
 import { array, bool, field, int32, int64 } from '../protocol/schema.ts'
-import { CallError, type Rpc } from './rpc.ts'
-import { CallMethod } from './methods.ts'
+import { Level } from '../base/format-level.ts'
+import { defineRpc, type PeerBuild, type RpcRequestOf } from './define-rpc.ts'
+import { structBody } from './rpc-bodies.ts'
+import type { RpcTransport } from './rpc.ts'
 
 const ANSWER_MS_MAX = 1_000
 
-const stopMessage = versioned({
-  name: 'Stopping',
-  versions: [0, 0],
-  flexibleSince: 0,
-  fields: [
+const stopBody = structBody(
+  'Stopping',
+  [
     /** 0: it has not been told to stop. */
     field('turn', int64),
     /** It has decided to go, so it is first whatever its turn. */
@@ -22,27 +21,23 @@ const stopMessage = versioned({
     /** The nodes that it reaches itself. What it knows of their replicas it has said before. */
     field('reaches', array(int32), { tag: 0, default: [] }),
   ],
-})
+  { newerAs: 'last' },
+)
 
-interface Stopping {
-  readonly turn: number
-  readonly leaves: boolean
-}
+/** Two nodes tell each other whether they were told to stop. */
+export const STOPPING_RPC = defineRpc({ name: 'STOPPING', since: Level.FIRST, request: stopBody, response: stopBody })
 
-interface Said extends Stopping {
-  readonly reaches: readonly number[]
-  readonly bootId: string
-}
+type Stopping = RpcRequestOf<typeof STOPPING_RPC>
 
 export interface StopOrderOptions {
   readonly nodeId: NodeId
   readonly peers: () => readonly NodeId[]
-  readonly calls: Pick<Rpc, 'handle' | 'call'>
+  readonly calls: RpcTransport
   readonly isUp: (peer: NodeId) => boolean
   /** Of the process that is connected. */
   readonly bootIdOf: (peer: NodeId) => string | undefined
-  /** The last method of calls that the peer answers; undefined: not known yet. */
-  readonly lastCallOf: (peer: NodeId) => number | undefined
+  /** Undefined: not known yet. */
+  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
 }
 
 const TURNS_PER_MACHINE = 2 ** 8
@@ -59,17 +54,17 @@ export function machineTurn(turns: readonly number[], machine: number): number {
 
 export class StopOrder {
   readonly #options: StopOrderOptions
-  #own: Stopping = { turn: 0, leaves: false }
+  #own = { turn: 0, leaves: false }
   /** The greatest turn that this node has heard of. */
   #latest = 0
   /** What each process said last; also of one that has gone since, until another runs there. */
-  readonly #said = new Map<NodeId, Said>()
+  readonly #said = new Map<NodeId, Stopping & { readonly bootId: string }>()
 
   constructor(options: StopOrderOptions) {
     this.#options = options
-    options.calls.handle(CallMethod.STOPPING, (from, body) => {
-      this.#heard(from, body)
-      return Promise.resolve(this.#encoded())
+    STOPPING_RPC.serve(options.calls, (request, from) => {
+      this.#heard(from, request)
+      return this.#message()
     })
   }
 
@@ -93,12 +88,8 @@ export class StopOrder {
   async exchange(): Promise<void> {
     const { peers, calls, isUp } = this.#options
     const ask = async (peer: NodeId): Promise<void> => {
-      try {
-        const { STOPPING } = CallMethod
-        this.#heard(peer, await calls.call(peer, STOPPING, this.#encoded(), ANSWER_MS_MAX))
-      } catch (error) {
-        if (!(error instanceof CallError)) throw error
-      }
+      const response = await STOPPING_RPC.tryCall(calls, peer, this.#message(), ANSWER_MS_MAX)
+      if (response !== undefined) this.#heard(peer, response)
     }
     await Promise.all(
       peers()
@@ -138,17 +129,16 @@ export class StopOrder {
   }
 
   #knows(peer: NodeId): boolean | undefined {
-    const lastCall = this.#options.lastCallOf(peer)
-    return lastCall === undefined ? undefined : lastCall >= CallMethod.STOPPING
+    const build = this.#options.buildOf(peer)
+    return build && STOPPING_RPC.isSupportedBy(build)
   }
 
-  #encoded(): Uint8Array {
+  #message(): Stopping {
     const { peers, isUp } = this.#options
-    return encodeVersioned(stopMessage, 0, { ...this.#own, reaches: peers().filter(isUp) })
+    return { ...this.#own, reaches: peers().filter(isUp) }
   }
 
-  #heard(from: NodeId, body: Uint8Array): void {
-    const { value } = decodeVersioned(stopMessage, body, { newerAs: 'last' })
+  #heard(from: NodeId, value: Stopping): void {
     const bootId = this.#options.bootIdOf(from)
     if (bootId === undefined) return
     this.#latest = Math.max(this.#latest, value.turn)

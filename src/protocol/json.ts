@@ -1,5 +1,5 @@
-// Types of the JSON that nodes send each other: each checks a parsed value, and gives the compiler its static type. Import the module
-// as `json`. A check never copies or changes a value, so key order is kept, and so are the fields that a newer build has added.
+// Types of the JSON that nodes send each other: each checks a parsed value, and gives the compiler its static type. A check never
+// copies or changes a value, so key order is kept, and so are the fields that a newer build has added.
 //
 //   const learner = json.object({ nodeId: json.nodeId, bytes: json.optional(json.number) })
 //   type Learner = json.Infer<typeof learner>
@@ -16,96 +16,115 @@ type Check = (value: unknown) => string | undefined
  * The property exists only for the compiler. This is an intersection because the compiler postpones the inference from a call that
  * returns a plain function type, which would leave the callbacks beside a `json.tuple(…)` in one argument untyped.
  */
-export type Type<Value = unknown> = Check & { readonly [checked]?: readonly [Value] }
+export type JsonType<Value = unknown> = Check & { readonly [checked]?: readonly [Value] }
 
-export type Infer<T> = T extends Type<infer Value> ? Value : never
-
-type Fields = Readonly<Record<string, Type>>
+type Fields = Readonly<Record<string, JsonType>>
 type Flat<T> = { [Name in keyof T]: T[Name] }
 
 /** A field is optional if its type admits `undefined`. */
-export type ObjectOf<F> = Flat<
-  { readonly [Name in keyof F as undefined extends Infer<F[Name]> ? never : Name]: Infer<F[Name]> } & {
-    readonly [Name in keyof F as undefined extends Infer<F[Name]> ? Name : never]?: Infer<F[Name]>
+type FieldsOf<F> = Flat<
+  { readonly [Name in keyof F as undefined extends json.Infer<F[Name]> ? never : Name]: json.Infer<F[Name]> } & {
+    readonly [Name in keyof F as undefined extends json.Infer<F[Name]> ? Name : never]?: json.Infer<F[Name]>
   }
 >
 
 type TupleOf<Items> = Items extends readonly [...infer Head, infer Last]
-  ? undefined extends Infer<Last>
-    ? readonly [...TupleOf<Head>, Infer<Last>?]
-    : { readonly [I in keyof Items]: Infer<Items[I]> }
+  ? undefined extends json.Infer<Last>
+    ? readonly [...TupleOf<Head>, json.Infer<Last>?]
+    : { readonly [I in keyof Items]: json.Infer<Items[I]> }
   : readonly []
 
 /** Returns `value` itself, or throws ProtocolError. `name` stands for the value in the error's message. */
-export function check<Value>(type: Type<Value>, value: unknown, name: string): Value {
+function check<Value>(type: JsonType<Value>, value: unknown, name: string): Value {
   const problem = type(value)
   if (problem !== undefined) throw new ProtocolError(name + problem)
   return value as Value
 }
 
 /** The values that pass `test`. `expected` completes the sentence "… must be". */
-export function where<Value>(expected: string, test: (value: unknown) => boolean): Type<Value> {
+function where<Value>(expected: string, test: (value: unknown) => boolean): JsonType<Value> {
   return (value) => (test(value) ? undefined : ` must be ${expected}`)
 }
 
-export const unknown: Type = () => undefined
-export const string = where<string>('a string', (value) => typeof value === 'string')
-export const boolean = where<boolean>('a boolean', (value) => typeof value === 'boolean')
-/** JSON has no NaN or Infinity: a sender's `JSON.stringify` turns them into null. */
-export const number = where<number>('a number', (value) => typeof value === 'number')
-export const integer = where<number>('an integer', Number.isSafeInteger)
+const string = where<string>('a string', (value) => typeof value === 'string')
+const integer = where<number>('an integer', Number.isSafeInteger)
 
-export const nodeId = integer as Type<NodeId>
-export const offset = integer as Type<Offset>
-export const leaderEpoch = integer as Type<LeaderEpoch>
-export const logId = string as Type<LogId>
-
-export function oneOf<const Values extends readonly (string | number | boolean | null)[]>(
+function oneOf<const Values extends readonly (string | number | boolean | null)[]>(
   ...values: Values
-): Type<Values[number]> {
+): JsonType<Values[number]> {
   return where(values.map((value) => JSON.stringify(value)).join(' or '), (value) => values.includes(value as null))
 }
 
-export function optional<Value>(type: Type<Value>): Type<Value | undefined> {
+function optional<Value>(type: JsonType<Value>): JsonType<Value | undefined> {
   return (value) => (value === undefined ? undefined : type(value))
 }
 
-export function nullable<Value>(type: Type<Value>): Type<Value | null> {
+function nullable<Value>(type: JsonType<Value>): JsonType<Value | null> {
   return (value) => (value === null ? undefined : type(value))
 }
 
-export function array<Item>(item: Type<Item>): Type<readonly Item[]> {
+function array<Item>(item: JsonType<Item>): JsonType<readonly Item[]> {
   return (value) => (Array.isArray(value) ? firstProblem(value.keys(), (i) => item(value[i])) : ' must be an array')
 }
 
 /** Further items are ignored. Optional items at the end may be missing. */
-export function tuple<const Items extends readonly Type[]>(...items: Items): Type<TupleOf<Items>> {
+function tuple<const Items extends readonly JsonType[]>(...items: Items): JsonType<TupleOf<Items>> {
   return (value) =>
     Array.isArray(value) ? firstProblem(items.keys(), (i) => items[i]!(value[i])) : ' must be an array'
 }
 
 /** Further fields are ignored. */
-export function object<const F extends Fields>(fields: F): Type<ObjectOf<F>> {
+function object<const F extends Fields>(fields: F): JsonType<FieldsOf<F>> {
   const names = Object.keys(fields)
   return (value) => (isObject(value) ? firstProblem(names, (name) => fields[name]!(value[name])) : NO_OBJECT)
 }
 
 /** An object with any keys. */
-export function record<Value>(type: Type<Value>): Type<Readonly<Record<string, Value>>> {
+function record<Value>(type: JsonType<Value>): JsonType<Readonly<Record<string, Value>>> {
   return (value) => (isObject(value) ? firstProblem(Object.keys(value), (key) => type(value[key])) : NO_OBJECT)
 }
 
 /** A value of any of the types. For objects that name their kind, `variants` gives a more exact error. */
-export function union<const Types extends readonly Type[]>(...types: Types): Type<Infer<Types[number]>> {
+function union<const Types extends readonly JsonType[]>(...types: Types): JsonType<json.Infer<Types[number]>> {
   return (value) => (types.some((type) => type(value) === undefined) ? undefined : types[0]!(value))
 }
 
 /** A union of objects whose field `kind` names one of `kinds`. */
-export function variants<const Kinds extends Fields>(
+function variants<const Kinds extends Fields>(
   kinds: Kinds,
-): Type<{ [Kind in keyof Kinds]: { readonly kind: Kind } & Infer<Kinds[Kind]> }[keyof Kinds]> {
+): JsonType<{ [Kind in keyof Kinds]: { readonly kind: Kind } & json.Infer<Kinds[Kind]> }[keyof Kinds]> {
   const tagged = object({ kind: oneOf(...Object.keys(kinds)) })
   return (value) => tagged(value) ?? kinds[(value as { readonly kind: string }).kind]!(value)
+}
+
+export const json = {
+  check,
+  where,
+  oneOf,
+  optional,
+  nullable,
+  array,
+  tuple,
+  object,
+  record,
+  union,
+  variants,
+  string,
+  integer,
+  boolean: where<boolean>('a boolean', (value) => typeof value === 'boolean'),
+  /** JSON has no NaN or Infinity: a sender's `JSON.stringify` turns them into null. */
+  number: where<number>('a number', (value) => typeof value === 'number'),
+  nodeId: integer as JsonType<NodeId>,
+  offset: integer as JsonType<Offset>,
+  leaderEpoch: integer as JsonType<LeaderEpoch>,
+  logId: string as JsonType<LogId>,
+}
+
+export declare namespace json {
+  export type Type<Value = unknown> = JsonType<Value>
+  export type Infer<T> = T extends JsonType<infer Value> ? Value : never
+  /** The type of `json.object(fields)`'s values. */
+  export type ObjectOf<F> = FieldsOf<F>
 }
 
 const NO_OBJECT = ' must be an object'

@@ -9,7 +9,7 @@ import { FrameKind } from '../peers/frame-kinds.ts'
 import { tombstoneOf } from '../raft/removal.ts'
 import { BATCH_BYTES_MAX } from '../records/batch-header.ts'
 import type { LogConfig, Store, StoredLog } from '../storage/store.ts'
-import { CatchUps } from './catch-up/catch-ups.ts'
+import { CATCH_UPS_RPC, CatchUps } from './catch-up/catch-ups.ts'
 import { decodeDescriptor, encodeDescriptor, type RaftConfiguration } from './group/descriptor.ts'
 import { RaftGroup } from './group/group.ts'
 import type { GroupListener } from './group/group-listener.ts'
@@ -88,7 +88,7 @@ export class MultiRaft {
     this.catchUps = new CatchUps({
       calls,
       peers: () =>
-        cluster.peers.filter((peer) => cluster.isUp(peer) && this.services.knowsLevel(peer, Level.MEMBERSHIP)),
+        cluster.peers.filter((peer) => cluster.isUp(peer) && CATCH_UPS_RPC.isSupportedBy(cluster.buildOf(peer))),
       local: () => [...this.#groups.values()].flatMap((group) => group.catchUps()),
     })
   }

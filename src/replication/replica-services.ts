@@ -14,7 +14,7 @@ import { Limiter } from '../env/limiter.ts'
 import type { RaftTiming } from '../raft/raft.ts'
 import { isDiskError } from '../storage/files.ts'
 import type { Store } from '../storage/store.ts'
-import { CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
+import { CATCH_UP_CREDIT_RPC, CatchUpThrottle } from './catch-up/catch-up-throttle.ts'
 import { DiskReads } from './catch-up/disk-reads.ts'
 import type { RaftGroup } from './group/group.ts'
 import type { GroupNode } from './group/group-node.ts'
@@ -70,7 +70,7 @@ export class ReplicaServices implements GroupNode {
     this.throttle = new CatchUpThrottle({
       env,
       calls,
-      grantsCredit: (peer) => this.knowsLevel(peer, Level.MEMBERSHIP),
+      grantsCredit: (peer) => CATCH_UP_CREDIT_RPC.isSupportedBy(cluster.buildOf(peer)),
       failed: (what, error) => this.failed(what, error),
     })
     this.remoteStarts = new RemoteStarts({ calls, verify: (id, range) => groupOf(id)?.verifyRemote(range) })

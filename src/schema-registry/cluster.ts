@@ -2,7 +2,7 @@
 
 import type { NodeId } from '../base/brand.ts'
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
-import type { Rpc } from '../peers/rpc.ts'
+import type { RpcTransport } from '../peers/rpc.ts'
 import type { Env } from '../env/env.ts'
 import type { Authorizer } from '../security/authorizer.ts'
 
@@ -32,5 +32,5 @@ export interface RegistryOptions {
   readonly configs: () => BrokerConfigs
   readonly authorizer: Authorizer
   /** Absent: there are no other nodes. */
-  readonly calls?: Pick<Rpc, 'call' | 'handle'> | undefined
+  readonly calls?: RpcTransport | undefined
 }

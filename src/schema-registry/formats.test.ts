@@ -8,7 +8,7 @@ import { ProtocolError } from '../protocol/errors.ts'
 import type { RegistryCommand } from './commands/commands.ts'
 import { contentDigest, contentFingerprint } from './content.ts'
 import type { SubjectVersion } from './model.ts'
-import { encodeRegistryRpc, type RegistryCall, type RegistryReply } from './rpc.ts'
+import { type RegistryCall, type RegistryReply, SCHEMA_REGISTRY_RPC } from './rpc.ts'
 import { currentIdFloors, nextSchemaId } from './state/ids.ts'
 import { decodeRegistryRecord, encodeRegistryRecord, type RegistryRecord } from './state/records.ts'
 import { RegistryTable } from './state/table.ts'
@@ -46,6 +46,8 @@ const text = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString(
 const requester = { principal: { type: 'User', name: 'alice' }, clientHost: '::1', listener: 'HTTP' } as const
 const call = (command: RegistryCommand): RegistryCall => ({ command, asker: requester, timeoutMs: 1 })
 
+const { request, response } = SCHEMA_REGISTRY_RPC
+
 function assertAsStored(
   level: number,
   records: readonly RegistryRecord[],
@@ -54,13 +56,14 @@ function assertAsStored(
   const path = join(import.meta.dirname, `fixtures/level-${level}.json`)
   const written = {
     records: records.map(encodeRegistryRecord).map(({ key, value }) => [text(key), text(value)]),
-    rpcs: rpcs.map(encodeRegistryRpc).map(text),
+    rpcs: rpcs.map((one) => text('kind' in one ? response.encode(one) : request.encode(one))),
   }
   if (process.env['CHRONIK_WRITE_FIXTURE'] === `registry-${level}`) {
     writeFileSync(path, `${JSON.stringify(written, null, 2)}\n`, { flag: 'wx' })
   }
   const fixture = JSON.parse(readFileSync(path, 'utf8')) as typeof written
   assert.deepEqual(written, fixture)
+  for (const one of rpcs) if ('command' in one) assert.deepEqual(request.decode(request.encode(one)), one)
   const read = fixture.records.map(([key, value]) =>
     decodeRegistryRecord({ key: Buffer.from(key!), value: value ? Buffer.from(value) : null }),
   )

@@ -1,22 +1,27 @@
 // What the registry stores, in the shapes and under the field names of Confluent's API.
 
-import type { CompatibilityLevel, SchemaType } from '../schemas/schema.ts'
+import { json } from '../protocol/json.ts'
+import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from '../schemas/schema.ts'
 
 /** Ids and versions are 32-bit signed integers. */
 export const SCHEMA_ID_MAX = 2 ** 31 - 1
 
-export interface SchemaReference {
-  readonly name: string
-  /** If unqualified, it belongs to the context of the schema that references it. */
-  readonly subject: string
-  readonly version: number
-}
+const { array, boolean, number, object, oneOf, optional, record, string } = json
 
-export interface SchemaMetadata {
-  readonly tags?: Readonly<Record<string, readonly string[]>> | undefined
-  readonly properties?: Readonly<Record<string, string>> | undefined
-  readonly sensitive?: readonly string[] | undefined
-}
+const schemaReference = object({
+  name: string,
+  /** If unqualified, it belongs to the context of the schema that references it. */
+  subject: string,
+  version: number,
+})
+export type SchemaReference = json.Infer<typeof schemaReference>
+
+const schemaMetadata = object({
+  tags: optional(record(array(string))),
+  properties: optional(record(string)),
+  sensitive: optional(array(string)),
+})
+export type SchemaMetadata = json.Infer<typeof schemaMetadata>
 
 /** Serializers run the rules; the registry only keeps them. */
 export interface SchemaRule {
@@ -26,46 +31,55 @@ export interface SchemaRule {
 
 export const RULE_PHASES = ['migrationRules', 'domainRules', 'encodingRules'] as const
 
-export type SchemaRuleSet = {
-  readonly [Phase in (typeof RULE_PHASES)[number]]?: readonly SchemaRule[] | undefined
-} & { readonly enableAt?: string | undefined }
+const rules = optional(array<SchemaRule>(object({ name: string })))
+const schemaRuleSet = object({
+  migrationRules: rules,
+  domainRules: rules,
+  encodingRules: rules,
+  enableAt: optional(string),
+})
+export type SchemaRuleSet = json.Infer<typeof schemaRuleSet>
 
 /** What an id stands for. */
-export interface SchemaContent {
-  readonly schemaType: SchemaType
-  readonly schema: string
-  readonly references: readonly SchemaReference[]
-  readonly metadata?: SchemaMetadata | undefined
-  readonly ruleSet?: SchemaRuleSet | undefined
+export const contentFields = {
+  schemaType: oneOf(...SCHEMA_TYPES),
+  schema: string,
+  references: array(schemaReference),
+  metadata: optional(schemaMetadata),
+  ruleSet: optional(schemaRuleSet),
 }
+export type SchemaContent = json.ObjectOf<typeof contentFields>
 
-export interface SubjectVersion extends SchemaContent {
-  readonly subject: string
-  readonly version: number
-  readonly id: number
-  readonly guid: string
+export const versionFields = {
+  ...contentFields,
+  subject: string,
+  version: number,
+  id: number,
+  guid: string,
   /** The hash of the content, where the GUID is something else, as after an import. */
-  readonly fingerprint?: string | undefined
+  fingerprint: optional(string),
   /** Soft-deleted. */
-  readonly deleted: boolean
+  deleted: boolean,
   /** When it was registered, in milliseconds since 1970. */
-  readonly ts: number
+  ts: number,
 }
+export type SubjectVersion = json.ObjectOf<typeof versionFields>
 
-export interface RegistryConfig {
-  readonly compatibilityLevel?: CompatibilityLevel | undefined
-  readonly compatibilityPolicy?: 'STRICT' | 'LENIENT' | undefined
+export const registryConfig = object({
+  compatibilityLevel: optional(oneOf(...COMPATIBILITY_LEVELS)),
+  compatibilityPolicy: optional(oneOf('STRICT', 'LENIENT')),
   /** A metadata property: only versions that agree on its value are compared. */
-  readonly compatibilityGroup?: string | undefined
-  readonly alias?: string | undefined
-  readonly normalize?: boolean | undefined
+  compatibilityGroup: optional(string),
+  alias: optional(string),
+  normalize: optional(boolean),
   /** False: a new schema is parsed as leniently as an imported one. */
-  readonly validateNewSchemas?: boolean | undefined
-  readonly defaultMetadata?: SchemaMetadata | undefined
-  readonly overrideMetadata?: SchemaMetadata | undefined
-  readonly defaultRuleSet?: SchemaRuleSet | undefined
-  readonly overrideRuleSet?: SchemaRuleSet | undefined
-}
+  validateNewSchemas: optional(boolean),
+  defaultMetadata: optional(schemaMetadata),
+  overrideMetadata: optional(schemaMetadata),
+  defaultRuleSet: optional(schemaRuleSet),
+  overrideRuleSet: optional(schemaRuleSet),
+})
+export type RegistryConfig = json.Infer<typeof registryConfig>
 
 export const REGISTRY_MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
 export type RegistryMode = (typeof REGISTRY_MODES)[number]

@@ -2,15 +2,16 @@
 // replica of the registry's topic.
 
 import type { Counter, Labelled, Metrics } from '../base/metrics/registry.ts'
-import { CallMethod } from '../peers/methods.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import type { RecordCodecs } from '../schemas/records/codecs.ts'
 import type { SchemaSource } from '../schemas/schema.ts'
 import type { Requester } from '../security/authorizer.ts'
 import type { RegistryOptions } from './cluster.ts'
+import { RegistryErrorCode } from './errors.ts'
 import type { LoadedRegistry } from './load.ts'
 import type { RegisteredSchema, SchemaAddress } from './resolve.ts'
 import type { RegistryHttpRequest, RegistryHttpResponse } from './rest/api.ts'
+import { SCHEMA_REGISTRY_RPC } from './rpc.ts'
 
 export class RegistryService {
   readonly #options: RegistryOptions
@@ -23,7 +24,12 @@ export class RegistryService {
 
   constructor(options: RegistryOptions, metrics: Metrics) {
     this.#options = options
-    options.calls?.handle(CallMethod.SCHEMA_REGISTRY, async (_, body) => (await this.load()).registry.serve(body))
+    SCHEMA_REGISTRY_RPC.serve(
+      options.calls,
+      async (call) => (await this.load()).registry.serve(call),
+      // A failed RPC would be retried, and reported as a change that may have been made.
+      (message) => ({ kind: 'error', code: RegistryErrorCode.storeError, message }),
+    )
     this.#requests = metrics.counters({
       name: 'chronik_schema_requests_total',
       help: "Authenticated requests to this node's schema registry API, by result: the HTTP status",

@@ -3,7 +3,6 @@
 
 import type { NodeId } from '../base/brand.ts'
 import { CallError } from '../peers/rpc.ts'
-import { CallMethod } from '../peers/methods.ts'
 import { Limiter } from '../env/limiter.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { schemaFormats } from '../schemas/formats.ts'
@@ -20,7 +19,7 @@ import {
 import { isRepeatableRegistration } from './commands/register.ts'
 import { RegistryError, RegistryErrorCode } from './errors.ts'
 import { RegistryExecutor } from './executor.ts'
-import { decodeRegistryRpc, encodeRegistryRpc, type RegistryCall, type RegistryReply } from './rpc.ts'
+import { type RegistryCall, type RegistryReply, SCHEMA_REGISTRY_RPC } from './rpc.ts'
 import { RegistryPartition } from './registry-partition.ts'
 
 /** Longer than the time limit of a compatibility check, so that the caller hears that error. */
@@ -95,15 +94,15 @@ export class SchemaRegistry {
   }
 
   /** Serves another node's RPC. */
-  async serve(body: Uint8Array): Promise<Uint8Array> {
+  async serve(call: RegistryCall): Promise<RegistryReply> {
     try {
-      return encodeRegistryRpc(await this.#asLeader(decodeRegistryRpc<RegistryCall>(body)))
+      return await this.#asLeader(call)
     } catch (error) {
       // The caller would only see a failed RPC, and retry it.
       const cause = error instanceof Error ? error.stack : String(error)
       this.#options.env.log.error('a registry command failed unexpectedly; please report this', { cause })
       const message = "Internal error; see the log of the registry's leader."
-      return encodeRegistryRpc({ kind: 'error', code: RegistryErrorCode.storeError, message })
+      return { kind: 'error', code: RegistryErrorCode.storeError, message }
     }
   }
 
@@ -137,9 +136,7 @@ export class SchemaRegistry {
     try {
       const timeoutMs = Math.ceil(deadlineMs - env.clock.monotonicMs())
       if (calls === undefined || timeoutMs <= 0) return RETRY
-      const body = encodeRegistryRpc({ ...call, timeoutMs })
-      const reply = await calls.call(leader, CallMethod.SCHEMA_REGISTRY, body, timeoutMs)
-      return decodeRegistryRpc<RegistryReply>(reply)
+      return await SCHEMA_REGISTRY_RPC.call(calls, leader, { ...call, timeoutMs }, timeoutMs)
     } catch (error) {
       if (!(error instanceof CallError)) throw error
       const message = `The registry's leader did not respond, so a change may or may not have been made: ${error.message}`

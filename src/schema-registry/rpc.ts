@@ -1,28 +1,46 @@
-// The RPC that carries a command to the registry's leader: JSON in both directions. From `Level.SCHEMA_REGISTRY`.
+// The RPC that carries a command to the registry's leader.
 
+import { Level } from '../base/format-level.ts'
+import { defineRpc } from '../peers/define-rpc.ts'
+import { jsonBody, jsonBodyFor } from '../peers/rpc-bodies.ts'
+import { json } from '../protocol/json.ts'
 import type { Requester } from '../security/authorizer.ts'
-import type { RegistryCommand } from './commands/commands.ts'
+import { REGISTRY_COMMANDS, type RegistryCommand } from './commands/commands.ts'
 
-export interface RegistryCall {
-  readonly command: RegistryCommand
-  /** Authenticated by the node that forwards. */
-  /** This field name is sent between nodes. */
-  readonly asker: Requester
+const { number, object, optional, string } = json
+
+const requester = object({
+  principal: object({ type: string, name: string, isByToken: optional(json.oneOf(true)) }),
+  clientHost: string,
+  listener: string,
+  via: optional(string),
+}) as json.Type<Requester>
+
+const argsByKind = Object.fromEntries(Object.entries(REGISTRY_COMMANDS).map(([kind, { args }]) => [kind, args]))
+
+const call = object({
+  command: json.variants(argsByKind) as json.Type<RegistryCommand>,
+  /** The requester, authenticated by the node that forwards. */
+  asker: requester,
   /** How much longer that node waits. */
-  readonly timeoutMs: number
-}
+  timeoutMs: number,
+})
 
-export type RegistryReply =
-  /** `appliedTo`: the result reflects the log up to this offset. */
-  | { readonly kind: 'result'; readonly result: unknown; readonly appliedTo: number }
-  | { readonly kind: 'error'; readonly code: number; readonly message: string }
-  /** Nothing was changed; ask the leader again. */
-  | { readonly kind: 'retry' }
+const replyWith = (result: json.Type) =>
+  json.variants({
+    /** `appliedTo`: the result reflects the log up to this offset. */
+    result: object({ result, appliedTo: number }),
+    error: object({ code: number, message: string }),
+    /** Nothing was changed; ask the leader again. */
+    retry: object({}),
+  })
 
-export function encodeRegistryRpc(message: RegistryCall | RegistryReply): Uint8Array {
-  return Buffer.from(JSON.stringify(message))
-}
+export type RegistryCall = json.Infer<typeof call>
+export type RegistryReply = json.Infer<ReturnType<typeof replyWith>>
 
-export function decodeRegistryRpc<Message extends RegistryCall | RegistryReply>(bytes: Uint8Array): Message {
-  return JSON.parse(new TextDecoder().decode(bytes)) as Message
-}
+export const SCHEMA_REGISTRY_RPC = defineRpc({
+  name: 'SCHEMA_REGISTRY',
+  since: Level.SCHEMA_REGISTRY,
+  request: jsonBody(call),
+  response: jsonBodyFor(({ command }: RegistryCall) => replyWith(REGISTRY_COMMANDS[command.kind].result)),
+})

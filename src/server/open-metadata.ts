@@ -3,10 +3,11 @@
 import { lossAdmin } from '../admin/node-loss-admin.ts'
 import type { NodeId } from '../base/brand.ts'
 import type { ConfigTexts } from '../base/config/resolve.ts'
-import { levelProblem, type LevelRange } from '../base/format-level.ts'
+import { Level, levelProblem, type LevelRange } from '../base/format-level.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Broker } from '../broker/broker.ts'
-import { CallMethod } from '../peers/methods.ts'
+import { defineRpc } from '../peers/define-rpc.ts'
+import { opaqueBody } from '../peers/rpc-bodies.ts'
 import { VoterSteps } from '../broker/voter-steps.ts'
 import type { ControllerLink } from '../controller/command-forwarder.ts'
 import { Controller } from '../controller/controller.ts'
@@ -119,12 +120,20 @@ function followLevel(parts: {
 
 const CONTROLLER_CALL_MS_MAX = 15_000
 
+/** A command for the leader of the metadata log. The controller encodes and checks the bodies itself. */
+export const CONTROLLER_RPC = defineRpc({
+  name: 'CONTROLLER',
+  since: Level.FIRST,
+  request: opaqueBody,
+  response: opaqueBody,
+})
+
 function controllerLink(node: MultiRaft): ControllerLink {
   const { calls } = node.cluster
   return {
     isUp: (peer) => node.cluster.isUp(peer),
     buildOf: (peer) => node.cluster.buildOf(peer),
-    call: (to, body) => calls.call(to, CallMethod.CONTROLLER, body, CONTROLLER_CALL_MS_MAX),
-    onCall: (handler) => calls.handle(CallMethod.CONTROLLER, handler),
+    call: (to, body) => CONTROLLER_RPC.call(calls, to, body, CONTROLLER_CALL_MS_MAX),
+    onCall: (handler) => CONTROLLER_RPC.serve(calls, (body, from) => handler(from, body)),
   }
 }

@@ -33,7 +33,7 @@ export function openScaling(parts: {
     dataDir,
     host,
     calls: cluster.calls,
-    knowsMethod: (peer, method) => (cluster.buildOf(peer)?.lastCall ?? 0) >= method,
+    buildOf: (peer) => cluster.buildOf(peer),
     isTrusted: (peer) => cluster.takesReplicas(peer),
   })
   const tracker = new ReassignmentTracker({ env, metadata: controller, host, probe })

@@ -1,11 +1,11 @@
-// What a node asks the leader of a partition on behalf of share groups (`CallMethod.SHARE_PARTITION`): to append dead letters, to
+// What a node asks the leader of a partition on behalf of share groups: to append dead letters, to
 // resume those that a group owes, and for the figures that only the leader has. A request to this node itself takes no RPC.
 
 import type { NodeId } from '../base/brand.ts'
-import { CallError } from '../peers/rpc.ts'
-import { CallMethod } from '../peers/methods.ts'
+import { Level } from '../base/format-level.ts'
+import { defineRpc, type RpcRequestOf, type RpcResponseOf } from '../peers/define-rpc.ts'
+import { structBody } from '../peers/rpc-bodies.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
-import { decodeVersioned, encodeVersioned, type ValueOf, versioned } from '../protocol/message.ts'
 import { array, bytes, field, int16, int32, int64, nullable, string, struct, uuid } from '../protocol/schema.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSource } from './ports.ts'
@@ -13,51 +13,48 @@ import type { ShareCluster, ShareOutcome, SharePartitionId, ShareSource } from '
 const CALL_TIMEOUT_MS = 15_000
 const RESUMES_PER_CALL_MAX = 1000
 
-export const leaderCallRequest = versioned({
-  name: 'SharePartitionRequest',
-  versions: [0, 0],
-  flexibleSince: 0,
-  fields: [
-    field('appends', array(struct([field('topicId', uuid), field('partition', int32), field('batch', bytes)]))),
-    field(
-      'describes',
-      array(
-        struct([
-          field('groupId', string),
-          field('topicId', uuid),
-          field('partition', int32),
-          field('startOffset', int64),
-        ]),
-      ),
+const leaderCallRequest = structBody('SharePartitionRequest', [
+  field('appends', array(struct([field('topicId', uuid), field('partition', int32), field('batch', bytes)]))),
+  field(
+    'describes',
+    array(
+      struct([
+        field('groupId', string),
+        field('topicId', uuid),
+        field('partition', int32),
+        field('startOffset', int64),
+      ]),
     ),
-    field('resumes', array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)]))),
-  ],
+  ),
+  field('resumes', array(struct([field('groupId', string), field('topicId', uuid), field('partition', int32)]))),
+])
+
+const leaderCallResponse = structBody('SharePartitionResponse', [
+  field('appended', array(struct([field('errorCode', int16), field('errorMessage', nullable(string))]))),
+  field(
+    'described',
+    array(
+      struct([
+        field('logStartOffset', int64),
+        field('endOffset', int64),
+        field('skipped', int64),
+        field('inFlight', int64),
+        field('deadLetterError', nullable(string)),
+      ]),
+    ),
+  ),
+])
+
+export const SHARE_PARTITION_RPC = defineRpc({
+  name: 'SHARE_PARTITION',
+  since: Level.SHARE_GROUPS,
+  request: leaderCallRequest,
+  response: leaderCallResponse,
 })
 
-export const leaderCallResponse = versioned({
-  name: 'SharePartitionResponse',
-  versions: [0, 0],
-  flexibleSince: 0,
-  fields: [
-    field('appended', array(struct([field('errorCode', int16), field('errorMessage', nullable(string))]))),
-    field(
-      'described',
-      array(
-        struct([
-          field('logStartOffset', int64),
-          field('endOffset', int64),
-          field('skipped', int64),
-          field('inFlight', int64),
-          field('deadLetterError', nullable(string)),
-        ]),
-      ),
-    ),
-  ],
-})
-
-type CallRequest = ValueOf<typeof leaderCallRequest>
+type CallRequest = RpcRequestOf<typeof SHARE_PARTITION_RPC>
 type Described = CallRequest['describes'][number]
-type CallResponse = ValueOf<typeof leaderCallResponse>
+type CallResponse = RpcResponseOf<typeof SHARE_PARTITION_RPC>
 export type LeaderFigures = CallResponse['described'][number]
 
 /** The share partitions of this node. */
@@ -78,9 +75,7 @@ export class ShareLeaderCalls {
   constructor(cluster: ShareCluster, partitions: () => LedSharePartitions) {
     this.#cluster = cluster
     this.#partitions = partitions
-    cluster.calls?.handle(CallMethod.SHARE_PARTITION, async (_from, body) =>
-      encodeVersioned(leaderCallResponse, 0, await this.#serve(decodeVersioned(leaderCallRequest, body).value)),
-    )
+    SHARE_PARTITION_RPC.serve(cluster.calls, (request) => this.#serve(request))
   }
 
   /** Resolves with 0 once the batch is committed. After an error it may be in the log all the same. */
@@ -114,16 +109,7 @@ export class ShareLeaderCalls {
     const { calls, nodeId } = this.#cluster
     if (node === undefined) return undefined
     if (node === nodeId || calls === undefined) return this.#serve(request)
-    try {
-      const body = encodeVersioned(leaderCallRequest, 0, request)
-      return decodeVersioned(
-        leaderCallResponse,
-        await calls.call(node, CallMethod.SHARE_PARTITION, body, CALL_TIMEOUT_MS),
-      ).value
-    } catch (error) {
-      if (error instanceof CallError) return undefined
-      throw error
-    }
+    return SHARE_PARTITION_RPC.tryCall(calls, node, request, CALL_TIMEOUT_MS)
   }
 
   async #serve({ appends, describes, resumes }: CallRequest): Promise<CallResponse> {

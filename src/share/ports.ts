@@ -3,7 +3,7 @@
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import type { GroupConfigs } from '../base/config/group-configs.ts'
 import type { NodeId } from '../base/brand.ts'
-import type { Rpc } from '../peers/rpc.ts'
+import type { RpcTransport } from '../peers/rpc.ts'
 import type { ErrorCode } from '../protocol/error-codes.ts'
 import type { ShareTopicPartition } from '../protocol/share-state-port.ts'
 import type { StoredBytes } from '../storage/store.ts'
@@ -73,7 +73,7 @@ export interface ShareTopic {
 export interface ShareCluster {
   readonly nodeId: NodeId
   /** Undefined where there are no other nodes. */
-  readonly calls: Pick<Rpc, 'call' | 'handle'> | undefined
+  readonly calls: RpcTransport | undefined
   /** The other nodes that are up; none below `Level.SHARE_PAUSES`. */
   pausablePeers(): readonly NodeId[]
   brokerConfigs(): BrokerConfigs

@@ -4,10 +4,10 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { decodeVersioned, encodeVersioned, type MessageFormat } from '../protocol/message.ts'
-import { pauseRequest, pauseResponse } from './fetch/pause-calls.ts'
-import { leaderCallRequest, leaderCallResponse } from './leader-calls.ts'
-import { StateCommandKind, stateCallRequest, stateCallResponse } from './state/state-commands.ts'
+import type { RpcBody } from '../peers/rpc-bodies.ts'
+import { SHARE_PAUSE_RPC } from './fetch/pause-calls.ts'
+import { SHARE_PARTITION_RPC } from './leader-calls.ts'
+import { SHARE_STATE_RPC, StateCommandKind } from './state/state-commands.ts'
 
 const partition = { topicId: 'AAECAwQFBgcICQoLDA0ODw', partition: 3 }
 const id = { groupId: 'workers', ...partition }
@@ -20,26 +20,26 @@ const state = {
   totals: { redelivered: 9, archived: 2, deadLettered: 1 },
 }
 
-function sample<Value extends Input, Input>(format: MessageFormat<Value, Input>, value: NoInfer<Value>) {
-  const hex = Buffer.from(encodeVersioned(format, 0, value)).toString('hex')
-  return { value, hex, decode: (bytes: Uint8Array): unknown => decodeVersioned(format, bytes).value }
+function sample<Value, Context>(body: RpcBody<Value, Context>, value: NoInfer<Value>) {
+  const hex = Buffer.from(body.encode(value)).toString('hex')
+  return { value, hex, decode: (bytes: Uint8Array): unknown => body.decode(bytes, undefined as Context) }
 }
 
 test('the RPCs of level 10 are read and written as they were', () => {
   const eraStarts = [{ era: 1, startOffset: 8 }]
   const samples = [
-    sample(stateCallRequest, {
+    sample(SHARE_STATE_RPC.request, {
       commands: Object.values(StateCommandKind).map((kind) => ({ kind, shard: 6, ...id, ...state, eraStarts })),
     }),
-    sample(stateCallResponse, {
+    sample(SHARE_STATE_RPC.response, {
       results: [{ errorCode: 15, states: [{ ...partition, ...state, deliveryCompleteCount: 7, archivingCount: 2 }] }],
     }),
-    sample(leaderCallRequest, {
+    sample(SHARE_PARTITION_RPC.request, {
       appends: [{ ...partition, batch: Uint8Array.of(1, 2, 3) }],
       describes: [{ ...id, startOffset: 10 }],
       resumes: [id],
     }),
-    sample(leaderCallResponse, {
+    sample(SHARE_PARTITION_RPC.response, {
       appended: [{ errorCode: 10, errorMessage: 'too large' }],
       described: [{ logStartOffset: 1, endOffset: 20, skipped: 2, inFlight: 3, deadLetterError: 'missing' }],
     }),
@@ -49,8 +49,8 @@ test('the RPCs of level 10 are read and written as they were', () => {
 
 test('the RPC of level 15 is read and written as it was', () => {
   checkFixture('share-pause', [
-    sample(pauseRequest, { groupId: 'workers', memberId: 'm', durationMs: 3000 }),
-    sample(pauseResponse, { isIdle: true }),
+    sample(SHARE_PAUSE_RPC.request, { groupId: 'workers', memberId: 'm', durationMs: 3000 }),
+    sample(SHARE_PAUSE_RPC.response, { isIdle: true }),
   ])
 })
 

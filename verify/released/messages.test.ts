@@ -3,24 +3,42 @@
 
 import assert from 'node:assert/strict'
 import { isUtf8 } from 'node:buffer'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { test } from 'node:test'
+import { pathToFileURL } from 'node:url'
+import { ProtocolError } from '../../src/protocol/errors.ts'
+import { RpcDefinition } from '../../src/peers/define-rpc.ts'
 import { CallMethod } from '../../src/peers/methods.ts'
 import { COMMANDS } from '../../src/controller/command-table.ts'
 import { commandSamples } from './messages/commands.ts'
 import { handshakeSamples } from './messages/handshakes.ts'
-import { PINNED_ELSEWHERE, rpcSamples } from './messages/rpcs.ts'
+import { exchangesOf, rpcSamples } from './messages/rpcs.ts'
 
 const FILE = path.join(import.meta.dirname, 'messages', 'fixtures.json')
 const fixtures = JSON.parse(readFileSync(FILE, 'utf8')) as Record<string, readonly string[]>
 const samples = new Map([...commandSamples, ...handshakeSamples, ...rpcSamples])
 
-/** JSON as it is, and anything else in hex. */
-function textOf(bytes: Uint8Array): string {
-  const isJson = /^[[{]/.test(String.fromCharCode(bytes[0] ?? 0)) && isUtf8(bytes)
-  return Buffer.from(bytes).toString(isJson ? 'utf8' : 'hex')
+/** Finds every definition in the sources, so that no list can be out of date. */
+async function definedRpcs(): Promise<RpcDefinition<unknown, unknown>[]> {
+  const rpcs: RpcDefinition<unknown, unknown>[] = []
+  for (const file of globSync(path.join(import.meta.dirname, '../../src/**/!(*.test).ts'))) {
+    const count = readFileSync(file, 'utf8').split('defineRpc({').length - 1
+    if (count === 0) continue
+    const exports = Object.values((await import(pathToFileURL(file).href)) as Record<string, { rpc?: unknown }>)
+    const found = exports.map((one) => one.rpc ?? one).filter((one) => one instanceof RpcDefinition)
+    assert.equal(found.length, count, `${file} must export its RPCs`)
+    rpcs.push(...found)
+  }
+  return rpcs
 }
+
+const rpcs = await definedRpcs()
+
+const isJson = (bytes: Uint8Array): boolean => /^[[{]/.test(String.fromCharCode(bytes[0] ?? 0)) && isUtf8(bytes)
+
+/** JSON as it is, and anything else in hex. */
+const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString(isJson(bytes) ? 'utf8' : 'hex')
 
 for (const [name, sample] of samples) {
   test(`${name} keeps its bytes`, async () => {
@@ -47,12 +65,35 @@ test('every controller command has a fixture', () => {
   assert.deepEqual(missing, [], 'add a sample to verify/released/messages/commands.ts')
 })
 
-test('every RPC has a fixture', () => {
-  const pinned = new Set<string>()
-  for (const [name, [file, title]] of Object.entries(PINNED_ELSEWHERE)) {
-    const source = readFileSync(path.join(import.meta.dirname, '../..', file), 'utf8')
-    if (source.includes(`test('${title}`)) pinned.add(name)
-  }
-  const missing = Object.keys(CallMethod).filter((name) => !samples.has(`rpc ${name}`) && !pinned.has(name))
-  assert.deepEqual(missing, [], 'add a sample to verify/released/messages/rpcs.ts')
+test('every RPC number has a definition, and no RPC has two', () => {
+  assert.deepEqual(new Set(rpcs.map(({ id }) => id)), new Set(Object.values(CallMethod)))
+  assert.equal(new Set(rpcs.map(({ name }) => name)).size, rpcs.length)
 })
+
+for (const rpc of rpcs) {
+  test(`${rpc.name} has a fixture, checks each of its JSON values, and tolerates added fields`, async () => {
+    const sample = samples.get(`rpc ${rpc.name}`)
+    assert.ok(sample, 'add a sample to verify/released/messages/rpcs.ts')
+    for (const [request, response] of exchangesOf(rpc.name, await sample())) {
+      checkJson(request, (bytes) => rpc.request.decode(bytes))
+      checkJson(response, (bytes) => rpc.response.decode(bytes, rpc.request.decode(request)))
+    }
+  })
+}
+
+function checkJson(body: Uint8Array, decode: (bytes: Uint8Array) => unknown): void {
+  if (!isJson(body)) return
+  const parsed: unknown = JSON.parse(textOf(body))
+  const isObject = (value: unknown): value is object => value?.constructor === Object
+  /** Decodes the body after `change` has seen each of its values, outermost first. */
+  const decodeChanged = (change: (value: unknown) => unknown): unknown =>
+    decode(Buffer.from(JSON.stringify(parsed, (_key, value: unknown) => change(value))))
+  let count = 0
+  decodeChanged((value) => (count++, value))
+  decodeChanged((value) => (isObject(value) ? { ...value, added: 1 } : value))
+  for (let target = 0; target < count; target++) {
+    let at = 0
+    const withWrongType = (value: unknown): unknown => (at++ !== target ? value : Array.isArray(value) ? {} : [])
+    assert.throws(() => decodeChanged(withWrongType), ProtocolError, `value ${target} of ${textOf(body)}`)
+  }
+}

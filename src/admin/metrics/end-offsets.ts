@@ -7,13 +7,16 @@ import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { logIdOf } from '../../controller/metadata/metadata-image.ts'
 import type { Timers } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
 import type { RaftLogHost } from '../../replicated-log/raft-log-host.ts'
 
 export interface EndOffsetsOptions {
   readonly timers: Timers
-  readonly calls: Rpc
+  readonly calls: RpcTransport
   readonly host: Pick<RaftLogHost, 'get' | 'leaderOf' | 'isUp'>
   readonly controller: Pick<MetadataView, 'image'>
   /** The topics that matter. */
@@ -21,6 +24,14 @@ export interface EndOffsetsOptions {
 }
 
 const ANSWER_MS_MAX = 1_000
+
+/** The response has one high watermark for each log, or null where the node is not the leader. */
+export const HIGH_WATERMARKS_RPC = defineRpc({
+  name: 'HIGH_WATERMARKS',
+  since: Level.FIRST,
+  request: jsonBody(json.array(json.logId)),
+  response: jsonBody(json.array(json.nullable(json.integer))),
+})
 
 export class EndOffsets {
   readonly #options: EndOffsetsOptions
@@ -30,10 +41,7 @@ export class EndOffsets {
   constructor(options: EndOffsetsOptions) {
     this.#options = options
     this.#elsewhere = new Measured(options.timers, () => this.#ask())
-    options.calls.handle(CallMethod.HIGH_WATERMARKS, (_from, body) => {
-      const ids = JSON.parse(new TextDecoder().decode(body)) as readonly LogId[]
-      return Promise.resolve(encode(ids.map((id) => this.#led(id) ?? null)))
-    })
+    HIGH_WATERMARKS_RPC.serve(options.calls, (ids) => ids.map((id) => this.#led(id) ?? null))
   }
 
   refresh(): Promise<void> {
@@ -58,7 +66,7 @@ export class EndOffsets {
     const known = this.#elsewhere.value
     const found = new Map<LogId, number>()
     const asked = [...(await this.#byLeader())].map(async ([leader, ids]) => {
-      const ends = await this.#askNode(leader, ids)
+      const ends = await HIGH_WATERMARKS_RPC.tryCall(this.#options.calls, leader, ids, ANSWER_MS_MAX)
       ids.forEach((id, i) => {
         const end = ends?.[i] ?? known?.get(id)
         if (end !== undefined) found.set(id, end)
@@ -90,17 +98,4 @@ export class EndOffsets {
     }
     return byLeader
   }
-
-  async #askNode(leader: NodeId, ids: readonly LogId[]): Promise<readonly (number | null)[] | undefined> {
-    const { calls } = this.#options
-    try {
-      const answer = await calls.call(leader, CallMethod.HIGH_WATERMARKS, encode(ids), ANSWER_MS_MAX)
-      return JSON.parse(new TextDecoder().decode(answer)) as readonly (number | null)[]
-    } catch (error) {
-      if (error instanceof CallError) return undefined
-      throw error
-    }
-  }
 }
-
-const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))

@@ -2,10 +2,12 @@
 // for other partitions the leader is asked. Every count is a lower bound, so lag is never understated.
 
 import type { NodeId } from '../../base/brand.ts'
-import { Level } from '../../base/format-level.ts'
 import type { Pause } from '../../base/metrics/registry.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
 import { levelOf, logIdOf } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Timers } from '../../env/env.ts'
@@ -24,29 +26,38 @@ export interface ReaderPosition {
 
 export interface SkippedOffsetsOptions {
   readonly timers: Timers
-  readonly calls: Rpc
+  readonly calls: RpcTransport
   readonly host: Pick<RaftLogHost, 'leaderOf'>
   readonly controller: Pick<MetadataView, 'image'>
   readonly partitions: { getById(topicId: string, index: number): Partition | undefined }
   readonly positions: () => Iterable<ReaderPosition | Pause>
 }
 
-/** The RPC's request is a JSON array of these. */
-interface Query {
-  readonly topicId: string
-  readonly partition: number
-  readonly readCommitted: boolean
-  readonly offsets: readonly number[]
-}
+const partitionQuery = json.object({
+  topicId: json.string,
+  partition: json.integer,
+  readCommitted: json.boolean,
+  offsets: json.array(json.number),
+})
 
-/** The RPC's response is a JSON array with one for each query; null where the partition has no offsets to skip, or is not here. */
-interface Counts {
-  /** As `skippedTail`; it also serves offsets that were committed after the count. */
-  readonly tail: readonly [from: number, to: number]
-  readonly logStart: number
+const partitionCounts = json.object({
+  /** From and to, as `skippedTail`; it also serves offsets that were committed after the count. */
+  tail: json.tuple(json.number, json.number),
+  logStart: json.number,
   /** By the reader's offset; counted from `logStart` where that is higher. */
-  readonly skipped: Readonly<Record<number, number>>
-}
+  skipped: json.record(json.number),
+})
+
+type Query = json.Infer<typeof partitionQuery>
+type Counts = json.Infer<typeof partitionCounts>
+
+/** The response has one entry for each query: null where the partition has no offsets to skip, or is not on the node. */
+export const SKIPPED_OFFSETS_RPC = defineRpc({
+  name: 'SKIPPED_OFFSETS',
+  since: Level.TRANSACTIONS,
+  request: jsonBody(json.array(partitionQuery)),
+  response: jsonBody(json.array(json.nullable(partitionCounts))),
+})
 
 const RESPONSE_MS_MAX = 1_000
 const QUERIES_PER_CALL = 1_000
@@ -62,9 +73,7 @@ export class SkippedOffsets {
   constructor(options: SkippedOffsetsOptions) {
     this.#options = options
     this.#counts = new Measured(options.timers, () => this.#measure())
-    options.calls.handle(CallMethod.SKIPPED_OFFSETS, async (_from, body) =>
-      encode(await this.#count(decode(body) as readonly Query[])),
-    )
+    SKIPPED_OFFSETS_RPC.serve(options.calls, (queries) => this.#count(queries))
   }
 
   refresh(): Promise<void> {
@@ -92,7 +101,7 @@ export class SkippedOffsets {
 
   async #measure(): Promise<ReadonlyMap<string, Counts>> {
     const found = new Map<string, Counts>()
-    if (levelOf(this.#options.controller.image) < Level.TRANSACTIONS) return found
+    if (levelOf(this.#options.controller.image) < SKIPPED_OFFSETS_RPC.since) return found
     const known = this.#counts.value
     const asked = Array.from(await this.#queriesByNode(), async ([node, queries]) => {
       const results = await (node === 'local' ? this.#count(queries) : this.#ask(node, queries))
@@ -135,15 +144,11 @@ export class SkippedOffsets {
   async #ask(node: NodeId | undefined, queries: readonly Query[]): Promise<(Counts | null)[]> {
     const results: (Counts | null)[] = []
     if (node === undefined) return results
-    try {
-      for (let at = 0; at < queries.length; at += QUERIES_PER_CALL) {
-        const body = encode(queries.slice(at, at + QUERIES_PER_CALL))
-        const method = CallMethod.SKIPPED_OFFSETS
-        const response = await this.#options.calls.call(node, method, body, RESPONSE_MS_MAX)
-        results.push(...(decode(response) as readonly (Counts | null)[]))
-      }
-    } catch (error) {
-      if (!(error instanceof CallError)) throw error
+    for (let at = 0; at < queries.length; at += QUERIES_PER_CALL) {
+      const request = queries.slice(at, at + QUERIES_PER_CALL)
+      const response = await SKIPPED_OFFSETS_RPC.tryCall(this.#options.calls, node, request, RESPONSE_MS_MAX)
+      if (response === undefined) break
+      results.push(...response)
     }
     return results
   }
@@ -189,6 +194,3 @@ function skippedFrom({ tail: [from, to], skipped }: Counts, offset: number, tail
 function keyOf({ topicId, partition, readCommitted }: Omit<Query, 'offsets'>): string {
   return `${topicId} ${partition} ${readCommitted}`
 }
-
-const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
-const decode = (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes))

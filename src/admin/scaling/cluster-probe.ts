@@ -1,8 +1,11 @@
-// Asks the nodes for their free disk space and for the sizes of the partitions that they lead (`CallMethod.DISK_USAGE`).
+// Asks the nodes for their free disk space and for the sizes of the partitions that they lead.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc, type PeerBuild, type RpcRequestOf, type RpcResponseOf } from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
 import type { ClusterProbe, DiskUsage } from '../../controller/balance/survey.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env } from '../../env/env.ts'
@@ -13,24 +16,27 @@ export interface ClusterProbeOptions {
   readonly env: Pick<Env, 'disk' | 'timers'>
   readonly dataDir: string
   readonly host: Pick<LogHost, 'nodeId' | 'get' | 'leaderOf' | 'isUp' | 'isLeaderEligible'>
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
-  /** Whether the peer's build has the RPC. */
-  readonly knowsMethod: (peer: NodeId, method: number) => boolean
+  readonly calls: RpcTransport
+  readonly buildOf: (peer: NodeId) => PeerBuild | undefined
   readonly isTrusted: (nodeId: NodeId) => boolean
 }
 
-/** Request and response are JSON. */
-interface UsageRequest {
-  readonly logs: readonly LogId[]
-  readonly disk: boolean
-}
+export const DISK_USAGE_RPC = defineRpc({
+  name: 'DISK_USAGE',
+  since: Level.FIRST,
+  request: jsonBody(json.object({ logs: json.array(json.logId), disk: json.boolean })),
+  response: jsonBody(
+    json.object({
+      /** In the order of the request; null where the node has no replica. */
+      bytes: json.array(json.nullable(json.number)),
+      /** Null if it was not requested, or the disk can't tell. */
+      disk: json.nullable(json.object({ freeBytes: json.number, totalBytes: json.number })),
+    }),
+  ),
+})
 
-interface UsageResponse {
-  /** In the order of the request; null where the node has no replica. */
-  readonly bytes: readonly (number | null)[]
-  /** Null if it was not requested, or the disk can't tell. */
-  readonly disk: DiskUsage | null
-}
+type UsageRequest = RpcRequestOf<typeof DISK_USAGE_RPC>
+type UsageResponse = RpcResponseOf<typeof DISK_USAGE_RPC>
 
 const TIMEOUT_MS = 2_000
 const LOGS_PER_CALL = 1_000
@@ -40,9 +46,7 @@ export class NodeClusterProbe implements ClusterProbe {
 
   constructor(options: ClusterProbeOptions) {
     this.#options = options
-    options.calls.handle(CallMethod.DISK_USAGE, async (_from, body) =>
-      encode(await this.#respond(decode(body) as UsageRequest)),
-    )
+    DISK_USAGE_RPC.serve(options.calls, (request) => this.#respond(request))
   }
 
   isUp(nodeId: NodeId): boolean {
@@ -83,16 +87,10 @@ export class NodeClusterProbe implements ClusterProbe {
 
   /** Undefined: the node does not respond. */
   async #ask(nodeId: NodeId, request: UsageRequest): Promise<UsageResponse | undefined> {
-    const { host, calls, knowsMethod } = this.#options
+    const { host, calls, buildOf } = this.#options
     if (nodeId === host.nodeId) return this.#respond(request)
-    if (!host.isUp(nodeId) || !knowsMethod(nodeId, CallMethod.DISK_USAGE)) return undefined
-    try {
-      const body = await calls.call(nodeId, CallMethod.DISK_USAGE, encode(request), TIMEOUT_MS)
-      return decode(body) as UsageResponse
-    } catch (error) {
-      if (error instanceof CallError) return undefined
-      throw error
-    }
+    if (!host.isUp(nodeId) || !DISK_USAGE_RPC.isSupportedBy(buildOf(nodeId))) return undefined
+    return DISK_USAGE_RPC.tryCall(calls, nodeId, request, TIMEOUT_MS)
   }
 
   async #respond({ logs, disk }: UsageRequest): Promise<UsageResponse> {
@@ -111,6 +109,3 @@ export class NodeClusterProbe implements ClusterProbe {
     }
   }
 }
-
-const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
-const decode = (bytes: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(bytes))

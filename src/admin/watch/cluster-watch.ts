@@ -5,25 +5,13 @@ import type { AnswerOf } from '../api/operation.ts'
 import type { watchOperations } from '../api/operations/watch.ts'
 import type { Clock } from '../../env/env.ts'
 import type { EventLog, NodeEvent } from './event-log.ts'
-import type { NodeStats, StatsHistory } from './node-stats.ts'
+import type { StatsHistory } from './node-stats.ts'
+import type { Answers, Question } from './watch-rpc.ts'
 
 export type StatsOfNodes = AnswerOf<(typeof watchOperations)['stats']>['nodes']
 export type HistoryOfNodes = AnswerOf<(typeof watchOperations)['statsHistory']>['nodes']
 export type Events = AnswerOf<(typeof watchOperations)['events']>
 export type Event = Events['events'][number]
-
-/** What one node asks another. */
-export type Question =
-  | { readonly kind: 'stats' }
-  | { readonly kind: 'history'; readonly seconds: number }
-  | { readonly kind: 'events'; readonly limit: number; readonly after?: number }
-
-/** What a node answers, by kind. */
-export interface Answers {
-  readonly stats: NodeStats
-  readonly history: readonly NodeStats[]
-  readonly events: readonly NodeEvent[]
-}
 
 /** What a node can tell of itself. */
 export class NodeWatch {

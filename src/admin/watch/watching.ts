@@ -3,16 +3,16 @@
 
 import { statusOf } from '../cluster-status.ts'
 import type { ClusterAdmin } from '../cluster-admin.ts'
-import { ClusterWatch, NodeWatch, type Question } from './cluster-watch.ts'
+import { ClusterWatch, NodeWatch } from './cluster-watch.ts'
 import type { EventLog } from './event-log.ts'
 import { Feed } from './feed.ts'
 import { StatsHistory } from './node-stats.ts'
+import { WATCH_RPC } from './watch-rpc.ts'
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { Measured } from '../../env/measured.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
 
 export interface WatchingOptions {
   readonly env: Env
@@ -20,7 +20,7 @@ export interface WatchingOptions {
   readonly metrics: Metrics
   readonly dataDir: string
   readonly admin: ClusterAdmin
-  readonly calls: Rpc
+  readonly calls: RpcTransport
   readonly events: EventLog
 }
 
@@ -41,21 +41,14 @@ export class Watching {
     }))
     const stats = new StatsHistory({ nodeId, metrics, clock, timers, space })
     const own = new NodeWatch(stats, events)
-    calls.handle(CallMethod.WATCH, async (_from, body) => encode(await own.answer(decode(body) as Question)))
+    WATCH_RPC.serve(calls, (question) => own.answer(question))
     this.watch = new ClusterWatch({
       nodeId,
       clock,
       own,
       nodes: () => admin.view().nodes,
-      ask: async (node, question) => {
-        try {
-          const answer = await calls.call(asNodeId(node), CallMethod.WATCH, encode(question), ANSWER_MS_MAX)
-          return decode(answer) as never
-        } catch (error) {
-          if (error instanceof CallError) return undefined
-          throw error
-        }
-      },
+      // The RPC has checked that the answer fits the question's kind.
+      ask: (node, question) => WATCH_RPC.tryCall(calls, asNodeId(node), question, ANSWER_MS_MAX) as Promise<never>,
     })
     this.feed = new Feed({
       timers,
@@ -69,12 +62,4 @@ export class Watching {
   close(): void {
     for (const end of this.#ends) end()
   }
-}
-
-function encode(value: unknown): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(value))
-}
-
-function decode(bytes: Uint8Array): unknown {
-  return JSON.parse(new TextDecoder().decode(bytes))
 }

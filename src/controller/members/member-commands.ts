@@ -4,7 +4,7 @@
 import { asNodeId, type NodeId } from '../../base/brand.ts'
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
 import { isKnown, Level, rangeText } from '../../base/format-level.ts'
-import * as json from '../../protocol/json.ts'
+import { json } from '../../protocol/json.ts'
 import type { Decision } from '../../replicated-log/state-machine.ts'
 import { defineCommand, DONE, failed, RESULT_FIELDS } from '../commands.ts'
 import { levelOf, type MetadataImage } from '../metadata/metadata-image.ts'

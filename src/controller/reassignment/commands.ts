@@ -1,7 +1,7 @@
 // The controller's commands that move partitions.
 
 import { Level } from '../../base/format-level.ts'
-import * as json from '../../protocol/json.ts'
+import { json } from '../../protocol/json.ts'
 import { commandResult } from '../commands.ts'
 import { defineBatchCommand } from '../in-pieces.ts'
 import { decideAlterReassignments } from './alter.ts'

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import type { CallHandler, Rpc } from '../../peers/rpc.ts'
+import type { CallHandler, RpcTransport } from '../../peers/rpc.ts'
 import { CatchUpThrottle, UNTHROTTLED } from './catch-up-throttle.ts'
 import { CatchUps } from './catch-ups.ts'
 import { RemoteStarts } from './remote-starts.ts'
@@ -17,7 +17,7 @@ const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex')
 function loopback() {
   const handlers = new Map<number, CallHandler>()
   const sent: [number, string, string][] = []
-  const calls: Pick<Rpc, 'call' | 'handle'> = {
+  const calls: RpcTransport = {
     handle: (method, handler) => void handlers.set(method, handler),
     call: async (_, method, body) => {
       const response = await handlers.get(method)!(one, body)

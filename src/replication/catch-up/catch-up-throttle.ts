@@ -8,11 +8,11 @@
 // Groups that have to wait are served in FIFO order, one append each, so a small partition is not starved by a large one.
 
 import type { LogId, NodeId } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { binaryBody } from '../../peers/rpc-bodies.ts'
+import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
-import { Reader } from '../../protocol/reader.ts'
-import { Writer } from '../../protocol/writer.ts'
 import { ByteRateLimiter } from './byte-rate-limiter.ts'
 
 const IDLE = { windowBytes: 16 << 20, appendBytes: 1 << 20 }
@@ -24,6 +24,19 @@ const CREDIT_BYTES_MAX = 8 << 20
 /** Unused credit lapses, or it would outlast a lowered rate. */
 const CREDIT_LIFETIME_MS = 200
 const CREDIT_TIMEOUT_MS = 1_000
+
+const byteCount = binaryBody(
+  (reader) => reader.uint32(),
+  (writer, bytes) => writer.uint32(bytes),
+)
+
+/** To a throttled follower's node. The request is the sender's overdraft, the response its credit; 0 means "ask again later". */
+export const CATCH_UP_CREDIT_RPC = defineRpc({
+  name: 'CATCH_UP_CREDIT',
+  since: Level.MEMBERSHIP,
+  request: byteCount,
+  response: byteCount,
+})
 
 /** Which rates apply to a replica. Kafka's two follow `leader.` and `follower.replication.throttled.replicas`. */
 export interface ThrottledSides {
@@ -52,7 +65,7 @@ export interface Permit {
 
 export interface CatchUpThrottleOptions {
   readonly env: { readonly clock: Clock; readonly timers: Timers }
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   /** Whether the node's build answers requests for credit. */
   readonly grantsCredit: (node: NodeId) => boolean
   readonly failed: (what: string, error: unknown) => void
@@ -97,11 +110,11 @@ export class CatchUpThrottle {
     this.#outgoing = new ByteRateLimiter(options.env.clock, () => this.config.rate('leader'))
     this.#toLearners = new ByteRateLimiter(options.env.clock, () => this.config.rate('reassignment'))
     this.#incoming = new ByteRateLimiter(options.env.clock, () => this.config.rate('follower'))
-    options.calls.handle(CallMethod.CATCH_UP_CREDIT, async (_, body) => {
-      this.#incoming.charge(decodeByteCount(body))
+    CATCH_UP_CREDIT_RPC.serve(options.calls, (overdraft) => {
+      this.#incoming.charge(overdraft)
       const credit = Math.min(this.#incoming.available(), CREDIT_BYTES_MAX)
       this.#incoming.charge(credit)
-      return encodeByteCount(credit)
+      return credit
     })
   }
 
@@ -199,11 +212,9 @@ export class CatchUpThrottle {
     const overdraft = -receiver.creditBytes
     receiver.isAskingForCredit = true
     receiver.creditBytes = 0
-    const body = encodeByteCount(overdraft)
-    calls
-      .call(receiver.nodeId, CallMethod.CATCH_UP_CREDIT, body, CREDIT_TIMEOUT_MS)
-      .then((response) => {
-        receiver.creditBytes += decodeByteCount(response)
+    CATCH_UP_CREDIT_RPC.call(calls, receiver.nodeId, overdraft, CREDIT_TIMEOUT_MS)
+      .then((credit) => {
+        receiver.creditBytes += credit
         receiver.creditUntilMs = env.clock.monotonicMs() + CREDIT_LIFETIME_MS
         if (receiver.creditBytes > 0) this.#serveSoon()
       })
@@ -275,12 +286,3 @@ export class CatchUpThrottle {
     return receiver
   }
 }
-
-/** Request: the sender's overdraft. Response: the credit; 0 means "ask again later". */
-function encodeByteCount(bytes: number): Uint8Array {
-  const writer = new Writer(4)
-  writer.uint32(bytes)
-  return Buffer.concat(writer.finish())
-}
-
-const decodeByteCount = (body: Uint8Array): number => new Reader(body).uint32()

@@ -1,29 +1,41 @@
 // The progress of learners that are catching up, for operators. Each leader knows its own learners, so one RPC per node collects
 // those of the whole cluster.
 
-import type { LogId, NodeId, Offset } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import type { NodeId, Offset } from '../../base/brand.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { emptyBody, jsonBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
 import type { SegmentInfo } from '../../storage/store.ts'
 
 const TIMEOUT_MS = 2_000
 /** The rate is measured over the last one or two intervals. */
 const RATE_INTERVAL_MS = 2_000
 
-export interface CatchUp {
-  readonly log: LogId
-  readonly leader: NodeId
+const catchUp = json.object({
+  log: json.logId,
+  leader: json.nodeId,
   /** The learner. */
-  readonly nodeId: NodeId
+  nodeId: json.nodeId,
   /** Includes what the learner skipped because tiered storage has it. */
-  readonly bytesDone: number
+  bytesDone: json.number,
   /** The size of the leader's local log. */
-  readonly bytesTotal: number
-  readonly bytesPerSecond: number
-}
+  bytesTotal: json.number,
+  bytesPerSecond: json.number,
+})
+
+export type CatchUp = json.Infer<typeof catchUp>
+
+export const CATCH_UPS_RPC = defineRpc({
+  name: 'CATCH_UPS',
+  since: Level.MEMBERSHIP,
+  request: emptyBody,
+  response: jsonBody(json.array(catchUp)),
+})
 
 export interface CatchUpsOptions {
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   /** The other nodes that are up and know the RPC. */
   readonly peers: () => readonly NodeId[]
   readonly local: () => readonly CatchUp[]
@@ -34,27 +46,14 @@ export class CatchUps {
 
   constructor(options: CatchUpsOptions) {
     this.#options = options
-    options.calls.handle(CallMethod.CATCH_UPS, () =>
-      Promise.resolve(new TextEncoder().encode(JSON.stringify(options.local()))),
-    )
+    CATCH_UPS_RPC.serve(options.calls, () => options.local())
   }
 
   /** The learners of a leader that does not respond are missing. */
   async describe(): Promise<readonly CatchUp[]> {
-    const { peers, local } = this.#options
-    const remote = await Promise.all(peers().map((peer) => this.#ask(peer)))
-    return [...local(), ...remote.flat()]
-  }
-
-  async #ask(peer: NodeId): Promise<readonly CatchUp[]> {
-    const { calls } = this.#options
-    try {
-      const response = await calls.call(peer, CallMethod.CATCH_UPS, new Uint8Array(0), TIMEOUT_MS)
-      return JSON.parse(new TextDecoder().decode(response)) as readonly CatchUp[]
-    } catch (error) {
-      if (error instanceof CallError) return []
-      throw error
-    }
+    const { calls, peers, local } = this.#options
+    const remote = await Promise.all(peers().map((peer) => CATCH_UPS_RPC.tryCall(calls, peer, null, TIMEOUT_MS)))
+    return [...local(), ...remote.flatMap((learners) => learners ?? [])]
   }
 }
 

@@ -3,19 +3,30 @@
 // If the node can't read them, the learner copies the leader's whole local log.
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
-import { Reader } from '../../protocol/reader.ts'
-import { Writer } from '../../protocol/writer.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { binaryBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
 import type { SegmentRange } from '../../storage/store.ts'
-import { readGroupId } from '../group/group-id.ts'
+import { readLogRange, writeLogRange } from '../group/group-id.ts'
 
 /** The learner reads a part of each object. */
 const TIMEOUT_MS = 60_000
 const NOT_OPEN = -1
 
+/** To a learner's node: verify this range in tiered storage. The response is the end of what was verified, or NOT_OPEN. */
+export const VERIFY_REMOTE_RPC = defineRpc({
+  name: 'VERIFY_REMOTE',
+  since: Level.MEMBERSHIP,
+  request: binaryBody(readLogRange, writeLogRange),
+  response: binaryBody(
+    (reader) => reader.int64(),
+    (writer, end) => writer.int64(end),
+  ),
+})
+
 export interface RemoteStartsOptions {
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   /** How far this node can read the range from the bucket. Undefined: its replica is not open yet. */
   readonly verify: (log: LogId, range: SegmentRange) => Promise<Offset> | undefined
 }
@@ -25,30 +36,12 @@ export class RemoteStarts {
 
   constructor({ calls, verify }: RemoteStartsOptions) {
     this.#calls = calls
-    calls.handle(CallMethod.VERIFY_REMOTE, async (_, body) => {
-      const reader = new Reader(body)
-      const log = readGroupId(reader)
-      const range = { from: asOffset(reader.int64()), to: asOffset(reader.int64()) }
-      const writer = new Writer(8)
-      writer.int64((await verify(log, range)) ?? NOT_OPEN)
-      return Buffer.concat(writer.finish())
-    })
+    VERIFY_REMOTE_RPC.serve(calls, async ({ log, ...range }) => (await verify(log, range)) ?? NOT_OPEN)
   }
 
   /** Where the learner's log may begin, within the range. Undefined: ask again later. */
   async ask(learner: NodeId, log: LogId, { from, to }: SegmentRange): Promise<Offset | undefined> {
-    const writer = new Writer(96)
-    writer.string(log, false)
-    writer.int64(from)
-    writer.int64(to)
-    const body = Buffer.concat(writer.finish())
-    try {
-      const response = await this.#calls.call(learner, CallMethod.VERIFY_REMOTE, body, TIMEOUT_MS)
-      const verified = new Reader(response).int64()
-      return verified === NOT_OPEN ? undefined : asOffset(Math.max(from, Math.min(verified, to)))
-    } catch (error) {
-      if (error instanceof CallError) return from
-      throw error
-    }
+    const verified = (await VERIFY_REMOTE_RPC.tryCall(this.#calls, learner, { log, from, to }, TIMEOUT_MS)) ?? from
+    return verified === NOT_OPEN ? undefined : asOffset(Math.max(from, Math.min(verified, to)))
   }
 }

@@ -1,8 +1,9 @@
 // How the id of a group is read from a frame: u16 length, then its characters. (Written with `Writer.string(id, false)`.)
 
 import { assert } from '../../base/assert.ts'
-import { asLogId, type LogId } from '../../base/brand.ts'
+import { asLogId, asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import type { Reader } from '../../protocol/reader.ts'
+import type { Writer } from '../../protocol/writer.ts'
 
 const GROUP_ID_BYTES_MAX = 255
 
@@ -25,4 +26,20 @@ export function readGroupId(reader: Reader): LogId {
   const id = groupIdOf(reader.rest())
   reader.leave(outer)
   return id
+}
+
+export interface LogRange {
+  readonly log: LogId
+  readonly from: Offset
+  readonly to: Offset
+}
+
+export function readLogRange(reader: Reader): LogRange {
+  return { log: readGroupId(reader), from: asOffset(reader.int64()), to: asOffset(reader.int64()) }
+}
+
+export function writeLogRange(writer: Writer, { log, from, to }: LogRange): void {
+  writer.string(log, false)
+  writer.int64(from)
+  writer.int64(to)
 }

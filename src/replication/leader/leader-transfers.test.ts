@@ -24,6 +24,7 @@ class Node {
   readonly groups: LoneGroup[]
   readonly unfit = new Set<number>()
   readonly asked: string[] = []
+  readonly malformed: string[] = []
   answer: () => Promise<Uint8Array> = () => Promise.resolve(Uint8Array.of(0))
   /** Of the groups that this node does not lead. */
   leader: Leader | undefined
@@ -37,6 +38,7 @@ class Node {
       clock: this.time,
       timers: this.time,
       calls: {
+        reportMalformed: (_peer, _method, { message }) => this.malformed.push(message),
         handle: (_, handler) => (this.handler = handler),
         call: (to, _, body, timeoutMs) => {
           this.asked.push(`${to}, ${Buffer.from(body).toString('hex')}, ${timeoutMs} ms`)
@@ -135,7 +137,8 @@ test('the leader is asked, wherever it is; it has twice the time', async () => {
   await assert.rejects(node.transfers.transfer(id, two), /broken/)
   for (const answer of [[], [9], [0, 0]]) {
     node.answer = () => Promise.resolve(Uint8Array.from(answer))
-    await assert.rejects(node.transfers.transfer(id, two), /unexpected response/)
+    assert.equal(await node.transfers.transfer(id, two), 'timed-out')
+    assert.match(node.malformed.splice(0).join(), /^node 3 sent a malformed TRANSFER response: an unknown outcome/)
   }
 })
 

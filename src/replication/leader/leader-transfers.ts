@@ -4,14 +4,13 @@
 import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
 import { asNodeId } from '../../base/brand.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
-import { ProtocolError } from '../../protocol/errors.ts'
-import { Reader } from '../../protocol/reader.ts'
-import { Writer } from '../../protocol/writer.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { binaryBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { readGroupId } from '../group/group-id.ts'
-import { CallMethod } from '../../peers/methods.ts'
 
 /**
  * - `done`: the target leads.
@@ -24,11 +23,28 @@ export type TransferOutcome = 'done' | 'not-leader' | 'target-unfit' | 'timed-ou
 /** By their numbers in answers: never changed. */
 const OUTCOMES: readonly TransferOutcome[] = ['done', 'not-leader', 'target-unfit', 'timed-out']
 
+/** To the leader of a group: hand it over to the node `to`. */
+export const TRANSFER_RPC = defineRpc({
+  name: 'TRANSFER',
+  since: Level.FIRST,
+  request: binaryBody(
+    (reader) => ({ id: readGroupId(reader), to: asNodeId(reader.int32()) }),
+    (writer, { id, to }) => {
+      writer.string(id, false)
+      writer.int32(to)
+    },
+  ),
+  response: binaryBody(
+    (reader) => (reader.remaining === 1 ? OUTCOMES[reader.uint8()] : undefined) ?? reader.fail('an unknown outcome'),
+    (writer, outcome) => writer.int8(OUTCOMES.indexOf(outcome)),
+  ),
+})
+
 export interface TransferNode {
   readonly nodeId: NodeId
   readonly clock: Clock
   readonly timers: Timers
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   /** How long a group lets a transfer take. */
   readonly timing: Pick<RaftTiming, 'transferMs'>
   get(id: LogId): RaftGroup | undefined
@@ -62,7 +78,7 @@ export class LeaderTransfers {
 
   constructor(node: TransferNode) {
     this.#node = node
-    node.calls.handle(CallMethod.TRANSFER, (_from, body) => this.#serve(body))
+    TRANSFER_RPC.serve(node.calls, ({ id, to }) => this.#here(id, to))
   }
 
   /** Wherever the group is led. Resolves when the target leads, or it is clear that it will not, within some seconds. */
@@ -71,17 +87,8 @@ export class LeaderTransfers {
     if (leader === undefined) return 'not-leader'
     if (leader === this.#node.nodeId) return this.#here(id, to)
     if (leader === to) return 'done'
-    const writer = new Writer(64)
-    writer.string(id, false)
-    writer.int32(to)
-    const body = Buffer.concat(writer.finish())
     const waitMs = 2 * this.#node.timing.transferMs
-    try {
-      return outcomeOf(await this.#node.calls.call(leader, CallMethod.TRANSFER, body, waitMs))
-    } catch (error) {
-      if (error instanceof CallError) return 'timed-out'
-      throw error
-    }
+    return (await TRANSFER_RPC.tryCall(this.#node.calls, leader, { id, to }, waitMs)) ?? 'timed-out'
   }
 
   /**
@@ -136,13 +143,6 @@ export class LeaderTransfers {
     this.#watching?.cancel()
     for (const { settle } of this.#moving.values()) settle('timed-out')
     this.#moving.clear()
-  }
-
-  async #serve(body: Uint8Array): Promise<Uint8Array> {
-    const reader = new Reader(body)
-    const id = readGroupId(reader)
-    const outcome = await this.#here(id, asNodeId(reader.int32()))
-    return Uint8Array.of(OUTCOMES.indexOf(outcome))
   }
 
   /** Only a leader knows of anybody who is caught up. */
@@ -209,10 +209,4 @@ export class LeaderTransfers {
     // A target that is stopping does not campaign. When all nodes stop together, the wait would use up the time for closing storage.
     return this.#nowMs >= untilMs || !this.#node.isLeaderEligible(to) ? 'timed-out' : undefined
   }
-}
-
-function outcomeOf(answer: Uint8Array): TransferOutcome {
-  const outcome = answer.length === 1 ? OUTCOMES[answer[0]!] : undefined
-  if (outcome === undefined) throw new ProtocolError('unexpected response to a leadership transfer')
-  return outcome
 }

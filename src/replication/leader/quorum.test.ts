@@ -16,6 +16,7 @@ class Node {
   leader: NodeId | undefined
   handler: CallHandler | undefined
   asked: string[] = []
+  readonly malformed: string[] = []
   answer: () => Promise<Uint8Array> = () => Promise.resolve(new Uint8Array())
   readonly quorums: QuorumDescriptions
 
@@ -26,6 +27,7 @@ class Node {
       nodeId: one,
       clock: { nowMs: () => 1_000_000 + group.nowMs, monotonicMs: () => group.nowMs },
       calls: {
+        reportMalformed: (_peer, _method, { message }) => this.malformed.push(message),
         handle: (_, handler) => (this.handler = handler),
         call: (to, _, body) => {
           this.asked.push(`${Buffer.from(body).toString()} of ${to}`)
@@ -91,12 +93,13 @@ test('who leads no more, or has no such group, knows of no quorum', async () => 
   assert.equal(await other.describe(), undefined)
 })
 
-test('a leader that does not answer is as none; what is no answer is an error', async () => {
+test('a leader that does not respond counts as none, and so does a malformed response, which is reported', async () => {
   const node = new Node(new LoneGroup(), 3)
   node.answer = () => Promise.reject(new CallError('node 3 disconnected'))
   assert.equal(await node.describe(), undefined)
   node.answer = () => Promise.reject(new Error('broken'))
   await assert.rejects(node.describe(), /broken/)
   node.answer = () => Promise.resolve(Buffer.from('{"version":2,"quorum":null}'))
-  await assert.rejects(node.describe(), /different versions/)
+  assert.equal(await node.describe(), undefined)
+  assert.deepEqual(node.malformed, ['node 3 sent a malformed QUORUM response: body.version must be 1'])
 })

@@ -1,37 +1,51 @@
 // How far the voters of a group are, as its leader knows it, told to any node (KIP-595, DescribeQuorum).
 
-import { asLogId, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
+import type { LogId, NodeId, Offset } from '../../base/brand.ts'
 import { comparePositions } from '../../base/position.ts'
 import type { Voter } from '../../base/voter.ts'
 import { NOTHING } from '../../raft/durability.ts'
-import { CallError } from '../../peers/rpc.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import { json } from '../../protocol/json.ts'
 import type { RaftGroup } from '../group/group.ts'
+import { groupIdOf, groupKeyOf } from '../group/group-id.ts'
 import type { TransferNode } from './leader-transfers.ts'
-import { CallMethod } from '../../peers/methods.ts'
 
-export interface QuorumDescription {
-  readonly leader: number
-  readonly leaderEpoch: number
-  readonly highWatermark: number
-  /** Of both sets during a change. */
-  readonly voters: readonly QuorumVoter[]
-  /** The learners; absent if there are none. */
-  readonly observers?: readonly QuorumVoter[]
-}
-
-export interface QuorumVoter {
-  readonly nodeId: number
-  readonly directoryId: string
+const quorumVoter = json.object({
+  nodeId: json.integer,
+  directoryId: json.string,
   /** Exclusive, durable, verified by this leader; -1: nothing was acknowledged to it yet. */
-  readonly logEnd: number
+  logEnd: json.integer,
   /** Wall clock of the leader; -1: not known. */
-  readonly lastHeardMs: number
+  lastHeardMs: json.number,
   /** When it last held everything. */
-  readonly caughtUpMs: number
-}
+  caughtUpMs: json.number,
+})
+
+const quorumDescription = json.object({
+  leader: json.integer,
+  leaderEpoch: json.integer,
+  highWatermark: json.integer,
+  /** Of both sets during a change. */
+  voters: json.array(quorumVoter),
+  /** The learners; absent if there are none. */
+  observers: json.optional(json.array(quorumVoter)),
+})
+
+export type QuorumVoter = json.Infer<typeof quorumVoter>
+export type QuorumDescription = json.Infer<typeof quorumDescription>
 
 const ANSWER_MS_MAX = 5_000
 const VERSION = 1
+
+/** The request is the group's id in UTF-8. `quorum` is null if the node does not lead the group. */
+export const QUORUM_RPC = defineRpc({
+  name: 'QUORUM',
+  since: Level.FIRST,
+  request: { encode: groupKeyOf, decode: groupIdOf },
+  response: jsonBody(json.object({ version: json.oneOf(VERSION), quorum: json.nullable(quorumDescription) })),
+})
 
 export type QuorumNode = Pick<TransferNode, 'nodeId' | 'clock' | 'calls' | 'get' | 'leaderOf'>
 
@@ -40,11 +54,7 @@ export class QuorumDescriptions {
 
   constructor(node: QuorumNode) {
     this.#node = node
-    node.calls.handle(CallMethod.QUORUM, (_from, body) => {
-      const id = asLogId(new TextDecoder().decode(body))
-      const answer = { version: VERSION, quorum: this.#here(id) ?? null }
-      return Promise.resolve(new TextEncoder().encode(JSON.stringify(answer)))
-    })
+    QUORUM_RPC.serve(node.calls, (id) => ({ version: VERSION, quorum: this.#here(id) ?? null }))
   }
 
   /** Undefined: nobody is known to lead it, or its leader does not answer. */
@@ -52,13 +62,7 @@ export class QuorumDescriptions {
     const leader = this.#node.leaderOf(id)?.nodeId
     if (leader === undefined) return undefined
     if (leader === this.#node.nodeId) return this.#here(id)
-    const body = new TextEncoder().encode(id)
-    try {
-      return decode(await this.#node.calls.call(leader, CallMethod.QUORUM, body, ANSWER_MS_MAX))
-    } catch (error) {
-      if (error instanceof CallError) return undefined
-      throw error
-    }
+    return (await QUORUM_RPC.tryCall(this.#node.calls, leader, id, ANSWER_MS_MAX))?.quorum ?? undefined
   }
 
   #here(id: LogId): QuorumDescription | undefined {
@@ -96,17 +100,4 @@ export class QuorumDescriptions {
       caughtUpMs: caughtUpMs === undefined ? -1 : nowMs - Math.round(clock.monotonicMs() - caughtUpMs),
     }
   }
-}
-
-function decode(body: Uint8Array): QuorumDescription | undefined {
-  const answer = JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body)) as {
-    readonly version: number
-    readonly quorum: QuorumDescription | null
-  }
-  if (answer.version !== VERSION) {
-    throw new Error(
-      `a peer's quorum description has the unknown version ${answer.version}: the nodes run different versions`,
-    )
-  }
-  return answer.quorum ?? undefined
 }

@@ -12,15 +12,17 @@ import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand
 import type { Position } from '../../base/position.ts'
 import type { Env, Logger, Timer } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
-import { Reader } from '../../protocol/reader.ts'
-import { Writer } from '../../protocol/writer.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../../storage/store.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { binaryBody, emptyBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import type { Reader } from '../../protocol/reader.ts'
+import type { Writer } from '../../protocol/writer.ts'
 import type { RaftGroup } from '../group/group.ts'
-import { readGroupId } from '../group/group-id.ts'
-import { CallMethod } from '../../peers/methods.ts'
+import { type LogRange, readGroupId, readLogRange, writeLogRange } from '../group/group-id.ts'
 import { canSpare } from './spare.ts'
 
 /** Of one answer; at least one batch comes, whatever its size. Small, since it shares the lane of the heartbeats. */
@@ -30,9 +32,25 @@ const RETRY_MS = 500
 /** Replicas of a node that heal at once. */
 const HEALING_MAX = 2
 
+/** To the leader: the bytes of a damaged range. */
+export const FETCH_RANGE_RPC = defineRpc({
+  name: 'FETCH_RANGE',
+  since: Level.FIRST,
+  request: binaryBody(readRange, writeLogRange),
+  response: binaryBody(readAnswer, writeAnswer),
+})
+
+/** To the leader: the caller's replica has lost its snapshot. The snapshot arrives as an install. */
+export const SNAPSHOT_RPC = defineRpc({
+  name: 'SNAPSHOT',
+  since: Level.FIRST,
+  request: binaryBody(readGroupId, (writer, id) => writer.string(id, false)),
+  response: emptyBody,
+})
+
 export interface HealingOptions {
   readonly env: Pick<Env, 'timers'> & { readonly log?: Logger }
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** A leader whose bytes are damaged hands over to a follower that can take it, if there is one. */
   readonly handOver: (group: RaftGroup) => void
@@ -69,8 +87,11 @@ export class Healing {
 
   constructor(options: HealingOptions) {
     this.#options = options
-    options.calls.handle(CallMethod.FETCH_RANGE, (from, body) => this.#serve(from, body))
-    options.calls.handle(CallMethod.SNAPSHOT, (from, body) => this.#serveSnapshot(from, body))
+    FETCH_RANGE_RPC.serve(options.calls, (range, from) => this.#serve(from, range))
+    SNAPSHOT_RPC.serve(options.calls, (id, from) => {
+      options.groupOf(id)?.sendSnapshot(from)
+      return null
+    })
   }
 
   /** The replica has damage: it is healed, however long that takes, where there are others. Idempotent. */
@@ -135,9 +156,9 @@ export class Healing {
       // The leader may have nothing below the log start; what is damaged there goes with the segment.
       let from = asOffset(Math.max(damage.from, stored.localStart))
       while (from < damage.to) {
-        const request = encodeRange({ group: group.id, from, to: damage.to })
-        const answer = await this.#options.calls.call(leader, CallMethod.FETCH_RANGE, request, CALL_MS_MAX)
-        const { tombstonesRemovedBelow, spared, elsewhere, bytes } = decodeAnswer(answer)
+        const range = { log: group.id, from, to: damage.to }
+        const answer = await FETCH_RANGE_RPC.call(this.#options.calls, leader, range, CALL_MS_MAX)
+        const { tombstonesRemovedBelow, spared, elsewhere, bytes } = answer
         if (!this.#isSick(group)) return false
         if (elsewhere) {
           // Its install says where the leader's bytes begin (`healedByRelease`).
@@ -162,22 +183,8 @@ export class Healing {
     }
   }
 
-  /** It comes as an install does. */
   async #askForSnapshot({ id }: RaftGroup, leader: NodeId): Promise<void> {
-    const writer = new Writer(96)
-    writer.string(id, false)
-    const body = Buffer.concat(writer.finish())
-    try {
-      await this.#options.calls.call(leader, CallMethod.SNAPSHOT, body, CALL_MS_MAX)
-    } catch (error) {
-      if (!(error instanceof CallError)) throw error
-    }
-  }
-
-  #serveSnapshot(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
-    const reader = new Reader(body)
-    this.#options.groupOf(readGroupId(reader))?.sendSnapshot(from)
-    return Promise.resolve(NOTHING)
+    await SNAPSHOT_RPC.tryCall(this.#options.calls, leader, id, CALL_MS_MAX)
   }
 
   /** True when it was done. */
@@ -191,20 +198,18 @@ export class Healing {
   }
 
   /** As leader: what the other asked for, if this replica is sure of it; no bytes otherwise. */
-  async #serve(from: NodeId, body: Uint8Array): Promise<Uint8Array> {
-    const bytes = await this.#read(body)
-    const { group: id, from: first } = decodeRange(body)
-    const group = this.#options.groupOf(id)
+  async #serve(from: NodeId, range: LogRange): Promise<Answer> {
+    const bytes = await this.#read(range)
+    const group = this.#options.groupOf(range.log)
     // As of after the read: what is gone may be missing from it.
     const tombstonesRemovedBelow = group?.stored.tombstonesRemovedBelow ?? asOffset(0)
     const spared = group !== undefined && canSpare(group, from)
-    const elsewhere = group !== undefined && group.raft.role === 'leader' && isElsewhere(group, first)
-    return encodeAnswer({ tombstonesRemovedBelow, spared, elsewhere, bytes })
+    const elsewhere = group !== undefined && group.raft.role === 'leader' && isElsewhere(group, range.from)
+    return { tombstonesRemovedBelow, spared, elsewhere, bytes }
   }
 
-  async #read(body: Uint8Array): Promise<Uint8Array> {
-    const { group: id, from, to } = decodeRange(body)
-    const group = this.#options.groupOf(id)
+  async #read({ log, from, to }: LogRange): Promise<Uint8Array> {
+    const group = this.#options.groupOf(log)
     if (group === undefined || group.raft.role !== 'leader') return NOTHING
     const { stored } = group
     if (to > stored.end.offset) return NOTHING
@@ -240,20 +245,6 @@ function isPassedBy({ raft, stored }: RaftGroup): boolean {
 const isElsewhere = ({ stored: { logStart, localStart } }: RaftGroup, from: Offset): boolean =>
   localStart > logStart && from < localStart
 
-interface Range {
-  readonly group: LogId
-  readonly from: Offset
-  readonly to: Offset
-}
-
-function encodeRange({ group, from, to }: Range): Uint8Array {
-  const writer = new Writer(96)
-  writer.string(group, false)
-  writer.int64(from)
-  writer.int64(to)
-  return Buffer.concat(writer.finish())
-}
-
 interface Answer {
   readonly tombstonesRemovedBelow: Offset
   /** The replica that asks may forget its log: all others are whole. */
@@ -268,31 +259,23 @@ interface Answer {
 const SPARED = 1
 const ELSEWHERE = 2
 
-function encodeAnswer(answer: Answer): Uint8Array {
-  const { tombstonesRemovedBelow, spared, elsewhere, bytes } = answer
-  const writer = new Writer(16)
+function writeAnswer(writer: Writer, { tombstonesRemovedBelow, spared, elsewhere, bytes }: Answer): void {
   writer.int64(tombstonesRemovedBelow)
   writer.int8((spared ? SPARED : 0) | (elsewhere ? ELSEWHERE : 0))
-  return Buffer.concat([...writer.finish(), bytes])
+  writer.bytes(bytes)
 }
 
-/** Throws ProtocolError. */
-function decodeAnswer(answer: Uint8Array): Answer {
-  const reader = new Reader(answer)
+function readAnswer(reader: Reader): Answer {
   const tombstonesRemovedBelow = asOffset(reader.int64())
   const said = reader.uint8()
   const [spared, elsewhere] = [(said & SPARED) > 0, (said & ELSEWHERE) > 0]
   return { tombstonesRemovedBelow, spared, elsewhere, bytes: reader.rest() }
 }
 
-/** Throws ProtocolError. */
-function decodeRange(body: Uint8Array): Range {
-  const reader = new Reader(body)
-  const group = readGroupId(reader)
-  const from = asOffset(reader.int64())
-  const to = asOffset(reader.int64())
+function readRange(reader: Reader): LogRange {
+  const { log, from, to } = readLogRange(reader)
   if (from < 0 || to <= from || reader.remaining > 0) reader.fail(`a range from ${from} to ${to}`)
-  return { group, from, to }
+  return { log, from, to }
 }
 
 const NOTHING = new Uint8Array(0)

@@ -211,5 +211,5 @@ test('new disks that nobody can vouch for are shown, and told one by one that th
 test('an answer that nobody understands is not taken for silence', async () => {
   const nodes = new Nodes()
   nodes.garbled.add(IDS[4]!)
-  await assert.rejects(nodes.acceptances.get(IDS[0]!)!.look(GROUPS), SyntaxError)
+  await assert.rejects(nodes.acceptances.get(IDS[0]!)!.look(GROUPS), /node 5 sent a malformed LOSSES response/)
 })

@@ -5,14 +5,22 @@
 // meant to. So each begins by asking under a number of its own, above all that the nodes know; a node takes orders only under the last
 // one. Orders that were carried out before show in its answer, and earlier ones that are still on their way come to nothing.
 
-import type { LeaderEpoch, LogId, NodeId } from '../../base/brand.ts'
-import type { Voter } from '../../base/voter.ts'
+import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Random } from '../../env/env.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { Level } from '../../base/format-level.ts'
+import {
+  defineRpc,
+  MalformedRpcError,
+  type RpcRequestOf,
+  type RpcResponseOf,
+  type RpcDefinition,
+} from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import { CallError, type RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
 import type { Formation } from '../../peers/formation.ts'
 import type { RaftGroup } from '../group/group.ts'
 import { type GroupVerdict, judgeGroup, type Judgement, type KnownVoters, type ReplicaReport } from './loss-verdicts.ts'
-import { CallMethod } from '../../peers/methods.ts'
 
 /** From memory. */
 const ANSWER_MS_MAX = 1_000
@@ -24,7 +32,7 @@ export interface LossAcceptanceOptions {
   /** All nodes of the cluster, this one included. */
   readonly nodes: readonly NodeId[] | (() => readonly NodeId[])
   readonly random: Random
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   readonly groupOf: (id: LogId) => RaftGroup | undefined
   /** Resolves when everything that was accepted here is durable. */
   readonly flush: () => Promise<void>
@@ -45,47 +53,89 @@ export interface Looked {
 /** `unsure`: some replica did not say that it is whole now; to accept once more does no harm. */
 export type AcceptedLoss = GroupVerdict | { readonly kind: 'unsure' }
 
-interface Question {
-  /** Absent: it only looks. */
-  readonly number?: number
-  readonly groups: readonly LogId[]
-}
+const replicaReport: json.Type<ReplicaReport> = json.object({
+  term: json.leaderEpoch,
+  suspect: json.boolean,
+  led: json.boolean,
+  end: json.object({ epoch: json.leaderEpoch, offset: json.offset }),
+  torso: json.boolean,
+  sets: json.optional(json.array(json.array(json.nodeId))),
+})
 
-interface Answer {
-  /** The last under which it was asked. */
-  readonly number: number
-  readonly newDisk: boolean
-  readonly states: readonly (ReplicaReport | null)[]
-}
-
-interface Order {
-  readonly number: number
-  readonly clear: readonly Clearance[]
-}
+/** Asks a node for the state of its replicas. A request without a number changes nothing. The response has the node's last number. */
+export const LOSSES_RPC = defineRpc({
+  name: 'LOSSES',
+  since: Level.FIRST,
+  request: jsonBody(json.object({ groups: json.array(json.logId), number: json.optional(json.number) })),
+  response: jsonBody(
+    json.object({ number: json.number, newDisk: json.boolean, states: json.array(json.nullable(replicaReport)) }),
+  ),
+})
 
 /** The voters are `Judgement.reconfigure`'s, and are sent from `Level.MEMBERSHIP` on. */
-type Clearance = readonly [id: LogId, term: LeaderEpoch, voters?: readonly Voter[]]
+const clearance = json.tuple(
+  json.logId,
+  json.leaderEpoch,
+  json.optional(json.array(json.object({ nodeId: json.nodeId, directoryId: json.string }))),
+)
+
+/** Tells a node that these replicas are no longer suspect. The response lists those for which that is durable. */
+export const ACCEPT_LOSS_RPC = defineRpc({
+  name: 'ACCEPT_LOSS',
+  since: Level.FIRST,
+  request: jsonBody(json.object({ number: json.number, clear: json.array(clearance) })),
+  response: jsonBody(json.array(json.logId)),
+})
+
+export const ACCEPT_NEW_DISK_RPC = defineRpc({
+  name: 'ACCEPT_NEW_DISK',
+  since: Level.FIRST,
+  request: jsonBody(json.object({})),
+  response: jsonBody(json.boolean),
+})
+
+type Question = RpcRequestOf<typeof LOSSES_RPC>
+type Answer = RpcResponseOf<typeof LOSSES_RPC>
+type Order = RpcRequestOf<typeof ACCEPT_LOSS_RPC>
+type Clearance = json.Infer<typeof clearance>
+
+/** Calls a node, which may be this one. Undefined: no response. */
+type Send<Request, Response> = (node: NodeId, request: Request) => Promise<Response | undefined>
 
 export class LossAcceptance {
   readonly #options: LossAcceptanceOptions
-  /** What this node answers, by method. */
-  readonly #own = new Map<number, (asked: unknown) => unknown>()
+  readonly #askNode: Send<Question, Answer>
+  readonly #orderNode: Send<Order, readonly LogId[]>
+  readonly #acceptNewDisk: Send<object, boolean>
   /** The last under which it was asked. */
   #number = 0
 
   constructor(options: LossAcceptanceOptions) {
     this.#options = options
-    this.#serve(CallMethod.LOSSES, (question: Question) => this.#answer(question))
-    this.#serve(CallMethod.ACCEPT_LOSS, (order: Order) => this.#obey(order))
-    this.#serve(CallMethod.ACCEPT_NEW_DISK, () => {
+    this.#askNode = this.#open(LOSSES_RPC, ANSWER_MS_MAX, (question) => this.#answer(question))
+    this.#orderNode = this.#open(ACCEPT_LOSS_RPC, ORDER_MS_MAX, (order) => this.#obey(order))
+    this.#acceptNewDisk = this.#open(ACCEPT_NEW_DISK_RPC, ORDER_MS_MAX, () => {
       options.formation.acceptLoss()
       return true
     })
   }
 
-  #serve<Asked>(method: number, answer: (asked: Asked) => unknown): void {
-    this.#own.set(method, answer as (asked: unknown) => unknown)
-    this.#options.calls.handle(method, async (_, body) => encode(await answer(decode(body))))
+  #open<Request, Response>(
+    rpc: RpcDefinition<Request, Response>,
+    timeoutMs: number,
+    handler: (request: Request) => NoInfer<Response> | Promise<NoInfer<Response>>,
+  ): Send<Request, Response> {
+    const { nodeId, calls } = this.#options
+    rpc.serve(calls, handler)
+    return async (node, request) => {
+      try {
+        return await (node === nodeId ? handler(request) : rpc.call(calls, node, request, timeoutMs))
+      } catch (error) {
+        // The operator must not take a node that responds for one that is down.
+        if (error instanceof CallError && !(error instanceof MalformedRpcError)) return undefined
+        throw error
+      }
+    }
   }
 
   /** The present members of the cluster. */
@@ -100,7 +150,7 @@ export class LossAcceptance {
 
   /** The node's new disk takes the place of the lost one, though nobody can vouch for what that held. False: it did not answer. */
   async acceptNewDisk(node: NodeId): Promise<boolean> {
-    return (await this.#call<boolean>(node, CallMethod.ACCEPT_NEW_DISK, {})) !== undefined
+    return (await this.#acceptNewDisk(node, {})) !== undefined
   }
 
   /** What was to be whole in groups that are judged lost is so, durably. */
@@ -124,8 +174,7 @@ export class LossAcceptance {
       }
     }
     const obeyed = [...orders].map(async ([node, clear]) => {
-      const order: Order = { number, clear }
-      const done = new Set(await this.#call<LogId[]>(node, CallMethod.ACCEPT_LOSS, order))
+      const done = new Set(await this.#orderNode(node, { number, clear }))
       for (const [id] of clear) if (!done.has(id)) verdicts.set(id, { kind: 'unsure' })
     })
     await Promise.all(obeyed)
@@ -135,8 +184,7 @@ export class LossAcceptance {
   /** Each node about its replicas of the groups, in their order. */
   async #ask(groups: Groups, number?: number): Promise<Map<NodeId, Answer | undefined>> {
     const asked = this.nodes.map(async (node) => {
-      const question: Question = { groups: groupsOn(node, groups), ...(number === undefined ? {} : { number }) }
-      return [node, await this.#call<Answer>(node, CallMethod.LOSSES, question)] as const
+      return [node, await this.#askNode(node, { groups: groupsOn(node, groups), number })] as const
     })
     return new Map(await Promise.all(asked))
   }
@@ -156,19 +204,6 @@ export class LossAcceptance {
     const done = clear.filter(([id, term, voters]) => this.#options.groupOf(id)?.acceptLoss(term, voters) === true)
     await this.#options.flush()
     return done.map(([id]) => id)
-  }
-
-  /** Undefined: no answer. */
-  async #call<T>(node: NodeId, method: number, body: unknown): Promise<T | undefined> {
-    const { nodeId, calls } = this.#options
-    if (node === nodeId) return (await this.#own.get(method)?.(body)) as T
-    const withinMs = method === CallMethod.LOSSES ? ANSWER_MS_MAX : ORDER_MS_MAX
-    try {
-      return decode<T>(await calls.call(node, method, encode(body), withinMs))
-    } catch (error) {
-      if (error instanceof CallError) return undefined
-      throw error
-    }
   }
 }
 
@@ -203,6 +238,3 @@ function lookedOf(groups: Groups, answers: ReadonlyMap<NodeId, Answer | undefine
     groups: states,
   }
 }
-
-const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value))
-const decode = <T>(bytes: Uint8Array): T => JSON.parse(new TextDecoder().decode(bytes)) as T

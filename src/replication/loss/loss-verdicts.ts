@@ -9,7 +9,7 @@ import { judgeLoss, type ReplicaState, type Verdict } from '../../raft/accepted-
 
 export interface ReplicaReport extends ReplicaState {
   /** The sets of the configuration that its log ends with; absent while those are the initial voters. */
-  readonly sets?: readonly (readonly NodeId[])[]
+  readonly sets?: readonly (readonly NodeId[])[] | undefined
 }
 
 /** What the metadata knows of a group. */

@@ -4,16 +4,24 @@
 import type { LogId, NodeId } from '../../base/brand.ts'
 import type { Voter } from '../../base/voter.ts'
 import { VoterSet } from '../../base/voter-set.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { jsonBody } from '../../peers/rpc-bodies.ts'
+import type { RpcTransport } from '../../peers/rpc.ts'
+import { json } from '../../protocol/json.ts'
 import { decodeDescriptor } from '../group/descriptor.ts'
-import { CallMethod } from '../../peers/methods.ts'
 import type { Store, StoredLog } from '../../storage/store.ts'
 
 const ANSWER_MS_MAX = 1_000
 
+const logIds = jsonBody(json.array(json.logId))
+
+/** The response lists those of the replicas that are suspect on the node. */
+export const SUSPECTS_RPC = defineRpc({ name: 'SUSPECTS', since: Level.FIRST, request: logIds, response: logIds })
+
 export interface LostGroupsOptions {
   readonly nodeId: NodeId
-  readonly calls: Pick<Rpc, 'call' | 'handle'>
+  readonly calls: RpcTransport
   readonly store: Pick<Store, 'get'>
 }
 
@@ -23,10 +31,7 @@ export class LostGroups {
   /** Answers the others from now on. */
   constructor(options: LostGroupsOptions) {
     this.#options = options
-    options.calls.handle(CallMethod.SUSPECTS, (_from, body) => {
-      const ids = decode(body)
-      return Promise.resolve(encode(ids.filter((id) => options.store.get(id)?.hardState.suspect === true)))
-    })
+    SUSPECTS_RPC.serve(options.calls, (ids) => ids.filter((id) => options.store.get(id)?.hardState.suspect === true))
   }
 
   /**
@@ -37,7 +42,7 @@ export class LostGroups {
     suspects: readonly Pick<StoredLog, 'id' | 'descriptor'>[],
     recorded: (id: LogId) => readonly Voter[] | undefined = () => undefined,
   ): Promise<ReadonlySet<LogId>> {
-    const { nodeId } = this.#options
+    const { nodeId, calls } = this.#options
     const groups = suspects.flatMap(({ id, descriptor }) => {
       const voters = recorded(id) ?? decodeDescriptor(descriptor)?.voters
       return voters === undefined ? [] : [{ id, voters: new VoterSet(voters) }]
@@ -46,28 +51,10 @@ export class LostGroups {
     others.delete(nodeId)
     const asked = [...others].map(async (node) => {
       const shared = groups.flatMap(({ id, voters }) => (voters.has(node) ? [id] : []))
-      return [node, new Set(await this.#ask(node, shared))] as const
+      return [node, new Set(await SUSPECTS_RPC.tryCall(calls, node, shared, ANSWER_MS_MAX))] as const
     })
     const suspectsOf = new Map(await Promise.all(asked))
     const lost = groups.filter(({ id, voters }) => !voters.hasQuorum((node) => suspectsOf.get(node)?.has(id) === false))
     return new Set(lost.map(({ id }) => id))
   }
-
-  async #ask(node: NodeId, ids: readonly LogId[]): Promise<readonly LogId[]> {
-    const { calls } = this.#options
-    try {
-      return decode(await calls.call(node, CallMethod.SUSPECTS, encode(ids), ANSWER_MS_MAX))
-    } catch (error) {
-      if (error instanceof CallError) return []
-      throw error
-    }
-  }
-}
-
-function encode(ids: readonly LogId[]): Uint8Array {
-  return new TextEncoder().encode(JSON.stringify(ids))
-}
-
-function decode(bytes: Uint8Array): readonly LogId[] {
-  return JSON.parse(new TextDecoder().decode(bytes)) as readonly LogId[]
 }

@@ -1,76 +1,49 @@
 // The registry's commands and their results. Commands travel between nodes as JSON, so a change to them needs a feature level.
 
-import type { SchemaType } from '../../schemas/schema.ts'
-import type {
-  RegistryConfig,
-  RegistryMode,
-  SchemaMetadata,
-  SchemaReference,
-  SchemaRuleSet,
-  SubjectVersion,
-} from '../model.ts'
+import { json } from '../../protocol/json.ts'
+import { contentFields, REGISTRY_MODES, registryConfig, versionFields } from '../model.ts'
+
+const { array, boolean, nullable, number, object, oneOf, optional, string } = json
 
 /** As a version number. */
 export const LATEST_VERSION = -1
 
-/** A schema as a client sent it. */
-export interface SchemaInput {
-  readonly schemaType: SchemaType
-  /** Empty in a registration: the latest version's schema, with other metadata or rules. */
-  readonly schema: string
-  readonly references: readonly SchemaReference[]
-  /** Absent in a registration: that of the latest version. */
-  readonly metadata?: SchemaMetadata | undefined
-  readonly ruleSet?: SchemaRuleSet | undefined
+/**
+ * A schema as a client sent it. A registration with an empty `schema` takes the latest version's, with other metadata or rules. One
+ * without `metadata` or `ruleSet` takes those of the latest version.
+ */
+const schemaInput = object({
+  ...contentFields,
   /** In a registration: the number that the new version must get, or LATEST_VERSION if only the latest one can repeat it. */
-  readonly version?: number | undefined
+  version: optional(number),
   /** The remaining fields need IMPORT mode. */
-  readonly id?: number | undefined
-  readonly guid?: string | undefined
-  readonly deleted?: boolean | undefined
-}
+  id: optional(number),
+  guid: optional(string),
+  deleted: optional(boolean),
+})
+export type SchemaInput = json.Infer<typeof schemaInput>
 
-export type DeletedFilter = 'without' | 'with' | 'only'
+const deletedFilter = oneOf('without', 'with', 'only')
+export type DeletedFilter = json.Infer<typeof deletedFilter>
 
-interface OfSubject {
-  readonly subject: string
-}
+const ofVersion = { subject: string, version: number }
+const ofInput = { subject: string, input: schemaInput, normalize: boolean }
+/** `scope` is a subject or a context, which selects the context of the id; empty for the default context. */
+const ofId = { id: number, scope: string }
+const formatted = { format: optional(string) }
+const sliced = { offset: number, limit: number }
 
-interface OfVersion extends OfSubject {
-  readonly version: number
-}
+const listCursor = object(ofVersion)
+export type ListCursor = json.Infer<typeof listCursor>
 
-interface OfInput extends OfSubject {
-  readonly input: SchemaInput
-  readonly normalize: boolean
+const subjectList = {
+  ...sliced,
+  prefix: string,
+  deleted: deletedFilter,
+  latestOnly: boolean,
+  after: optional(listCursor),
 }
-
-interface OfId {
-  readonly id: number
-  /** A subject or a context, which selects the context of the id; empty for the default context. */
-  readonly scope: string
-}
-
-interface Formatted {
-  readonly format?: string | undefined
-}
-
-interface Sliced {
-  readonly offset: number
-  readonly limit: number
-}
-
-export interface ListCursor {
-  readonly subject: string
-  readonly version: number
-}
-
-export interface SubjectListRequest extends Sliced {
-  readonly prefix: string
-  readonly deleted: DeletedFilter
-  readonly latestOnly: boolean
-  readonly after?: ListCursor | undefined
-}
+export type SubjectListRequest = json.ObjectOf<typeof subjectList>
 
 export interface ListPage<Item> {
   readonly items: readonly Item[]
@@ -80,106 +53,112 @@ export interface ListPage<Item> {
   readonly next?: ListCursor | undefined
 }
 
-export type SubjectNameStrategy = 'topic' | 'record' | 'topic-record'
+const listPage = <Item>(item: json.Type<Item>): json.Type<ListPage<Item>> =>
+  object({ items: array(item), skipped: number, next: optional(listCursor) })
 
-export interface SchemaIdQuestion {
-  readonly schema: { readonly id: number } | { readonly guid: string }
-  readonly context: string
-  readonly topic: string
-  readonly field: 'key' | 'value'
-  readonly strategy: SubjectNameStrategy
+const schemaIdQuestion = {
+  schema: json.union(object({ id: number }), object({ guid: string })),
+  context: string,
+  topic: string,
+  field: oneOf('key', 'value'),
+  strategy: oneOf('topic', 'record', 'topic-record'),
 }
+export type SchemaIdQuestion = json.ObjectOf<typeof schemaIdQuestion>
+export type SubjectNameStrategy = SchemaIdQuestion['strategy']
 
-export interface PlannedVersion {
-  readonly subject: string
-  readonly id: number
-  readonly guid?: string | undefined
+const plannedVersion = object({
+  subject: string,
+  id: number,
+  guid: optional(string),
   /** `contentDigest` of what would be stored. */
-  readonly digest: string
+  digest: string,
   /** Qualified subjects. */
-  readonly references: readonly string[]
-}
+  references: array(string),
+})
+export type PlannedVersion = json.Infer<typeof plannedVersion>
 
-export interface ImportPlan {
-  /** Where IMPORT mode will be set. */
-  readonly scope: string
-  readonly versions: readonly PlannedVersion[]
-  /** Scopes. */
-  readonly configs: readonly string[]
-}
+/** `scope` is where IMPORT mode will be set; `configs` are scopes. */
+const importPlan = { scope: string, versions: array(plannedVersion), configs: array(string) }
+export type ImportPlan = json.ObjectOf<typeof importPlan>
 
-export interface ImportVerdict {
+const importVerdict = object({
   /** In the plan's order: why it would be refused, or null. */
-  readonly versions: readonly (string | null)[]
-  readonly configs: readonly (string | null)[]
-  readonly limits: Readonly<Record<'schemaBytes' | 'versions' | 'freeBytes' | 'freeContexts', number>>
+  versions: array(nullable(string)),
+  configs: array(nullable(string)),
+  limits: object({ schemaBytes: number, versions: number, freeBytes: number, freeContexts: number }),
+})
+export type ImportVerdict = json.Infer<typeof importVerdict>
+
+const subjectVersion = object(versionFields)
+const mode = oneOf(...REGISTRY_MODES)
+
+function command<const Fields extends Readonly<Record<string, json.Type>>, Result>(
+  args: Fields,
+  result: json.Type<Result>,
+) {
+  return { args: object(args), result }
 }
 
-/** Each entry is the command's arguments and its result. */
-interface Queries {
-  subjects: [SubjectListRequest, ListPage<string>]
-  schemas: [SubjectListRequest, ListPage<SubjectVersion>]
-  versions: [OfSubject & Sliced & { deleted: DeletedFilter }, readonly number[]]
-  version: [OfVersion & Formatted & { deleted: boolean }, SubjectVersion]
-  withMetadata: [
-    OfSubject & Formatted & { properties: readonly (readonly [string, string])[]; deleted: boolean },
-    SubjectVersion,
-  ]
-  referrers: [OfVersion & Sliced & { deleted?: boolean }, readonly number[]]
-  byId: [OfId & Formatted & { withMaxId?: boolean }, SubjectVersion & { maxId?: number }]
-  byGuid: [Formatted & { guid: string }, SubjectVersion]
-  idsOfGuid: [{ guid: string }, readonly { context: string; id: number }[]]
-  subjectsOfId: [OfId & Sliced & { deleted: boolean }, readonly string[]]
-  versionsOfId: [OfId & Sliced & { deleted: boolean }, readonly OfVersion[]]
-  lookUp: [OfInput & Formatted & { deleted: boolean }, SubjectVersion]
+const QUERIES = {
+  subjects: command(subjectList, listPage(string)),
+  schemas: command(subjectList, listPage(subjectVersion)),
+  versions: command({ subject: string, ...sliced, deleted: deletedFilter }, array(number)),
+  version: command({ ...ofVersion, ...formatted, deleted: boolean }, subjectVersion),
+  withMetadata: command(
+    { subject: string, ...formatted, properties: array(json.tuple(string, string)), deleted: boolean },
+    subjectVersion,
+  ),
+  referrers: command({ ...ofVersion, ...sliced, deleted: optional(boolean) }, array(number)),
+  byId: command(
+    { ...ofId, ...formatted, withMaxId: optional(boolean) },
+    object({ ...versionFields, maxId: optional(number) }),
+  ),
+  byGuid: command({ ...formatted, guid: string }, subjectVersion),
+  idsOfGuid: command({ guid: string }, array(object({ context: string, id: number }))),
+  subjectsOfId: command({ ...ofId, ...sliced, deleted: boolean }, array(string)),
+  versionsOfId: command({ ...ofId, ...sliced, deleted: boolean }, array(object(ofVersion))),
+  lookUp: command({ ...ofInput, ...formatted, deleted: boolean }, subjectVersion),
   /** The reasons why the schema is incompatible. Without a version: with those that a registration would compare. */
-  check: [OfInput & { version?: number | undefined }, readonly string[]]
-  config: [{ scope: string; inherit: boolean }, RegistryConfig]
-  mode: [{ scope: string; inherit: boolean }, RegistryMode]
-  contexts: [Sliced & { prefix: string }, readonly string[]]
+  check: command({ ...ofInput, version: optional(number) }, array(string)),
+  config: command({ scope: string, inherit: boolean }, registryConfig),
+  mode: command({ scope: string, inherit: boolean }, mode),
+  contexts: command({ ...sliced, prefix: string }, array(string)),
   /** Why a record with this schema id may not be produced; null if it may. */
-  validateId: [SchemaIdQuestion, string | null]
-  checkImport: [ImportPlan, ImportVerdict]
+  validateId: command(schemaIdQuestion, nullable(string)),
+  checkImport: command(importPlan, importVerdict),
 }
 
-interface Changes {
+const CHANGES = {
   /** `force` skips the compatibility check. */
-  register: [OfInput & Formatted & { force?: boolean }, { registered: SubjectVersion; isNew: boolean }]
-  deleteVersion: [OfVersion & { permanent: boolean }, number]
-  deleteSubject: [OfSubject & { permanent: boolean }, readonly number[]]
-  deleteContext: [{ context: string }, null]
-  setConfig: [{ scope: string; config: RegistryConfig; clear?: readonly string[] | undefined }, null]
-  deleteConfig: [{ scope: string }, RegistryConfig]
-  setMode: [{ scope: string; mode: RegistryMode; force: boolean }, null]
+  register: command(
+    { ...ofInput, ...formatted, force: optional(boolean) },
+    object({ registered: subjectVersion, isNew: boolean }),
+  ),
+  deleteVersion: command({ ...ofVersion, permanent: boolean }, number),
+  deleteSubject: command({ subject: string, permanent: boolean }, array(number)),
+  deleteContext: command({ context: string }, oneOf(null)),
+  setConfig: command({ scope: string, config: registryConfig, clear: optional(array(string)) }, oneOf(null)),
+  deleteConfig: command({ scope: string }, registryConfig),
+  setMode: command({ scope: string, mode, force: boolean }, oneOf(null)),
   /** `recursive` also deletes the modes of a context's subjects. */
-  deleteMode: [{ scope: string; recursive?: boolean }, RegistryMode]
+  deleteMode: command({ scope: string, recursive: optional(boolean) }, mode),
   /** False: no new schema could get these ids anyway. */
-  reserveIds: [{ context: string; upTo: number }, boolean]
+  reserveIds: command({ context: string, upTo: number }, boolean),
 }
 
-type Commands = Queries & Changes
-export type RegistryQueryKind = keyof Queries
-export type RegistryChangeKind = keyof Changes
+export const REGISTRY_COMMANDS = { ...QUERIES, ...CHANGES }
+
+type Commands = typeof REGISTRY_COMMANDS
+export type RegistryQueryKind = keyof typeof QUERIES
+export type RegistryChangeKind = keyof typeof CHANGES
 export type RegistryCommandKind = keyof Commands
 
 export type RegistryCommand<Kind extends RegistryCommandKind = RegistryCommandKind> = {
-  [K in Kind]: { readonly kind: K } & Readonly<Commands[K][0]>
+  [K in Kind]: { readonly kind: K } & json.Infer<Commands[K]['args']>
 }[Kind]
 
-export type RegistryResult<Kind extends RegistryCommandKind> = Commands[Kind][1]
+export type RegistryResult<Kind extends RegistryCommandKind> = json.Infer<Commands[Kind]['result']>
 
-const CHANGE_KINDS: Readonly<Record<RegistryChangeKind, true>> = {
-  register: true,
-  deleteVersion: true,
-  deleteSubject: true,
-  deleteContext: true,
-  setConfig: true,
-  deleteConfig: true,
-  setMode: true,
-  deleteMode: true,
-  reserveIds: true,
-}
-
-export function isRegistryChange(command: RegistryCommand): command is RegistryCommand<RegistryChangeKind> {
-  return Object.hasOwn(CHANGE_KINDS, command.kind)
+export function isRegistryChange(given: RegistryCommand): given is RegistryCommand<RegistryChangeKind> {
+  return Object.hasOwn(CHANGES, given.kind)
 }

@@ -1,18 +1,10 @@
 // The share coordinator of this node: one shard for each local replica of `__share_group_state`.
 
-import { CallMethod } from '../../peers/methods.ts'
 import { BoundLog } from '../../env/bound-log.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import type { ShareCluster } from '../ports.ts'
-import {
-  bareStateResult,
-  stateCallRequest,
-  stateCallResponse,
-  type StateCommand,
-  type StateCommandResult,
-} from './state-commands.ts'
+import { bareStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
 import { ShareStatePartition, type ShareStatePartitionOptions } from './state-partition.ts'
 import type { StoredShareState } from './state-table.ts'
 
@@ -36,10 +28,9 @@ export class ShareCoordinator {
     this.#cluster = cluster
     this.#onDeadLettersOwed = onDeadLettersOwed
     this.#bounds = new BoundLog(env)
-    cluster.calls?.handle(CallMethod.SHARE_STATE, async (_from, body) => {
-      const results = await this.execute(decodeVersioned(stateCallRequest, body).value.commands)
-      return encodeVersioned(stateCallResponse, 0, { results: withinOneResponse(results) })
-    })
+    SHARE_STATE_RPC.serve(cluster.calls, async ({ commands }) => ({
+      results: withinOneResponse(await this.execute(commands)),
+    }))
   }
 
   addPartition(index: number, log: ReplicatedLog): void {

@@ -2,21 +2,12 @@
 // executed directly. A command is retried while its coordinator moves.
 
 import type { NodeId } from '../../base/brand.ts'
-import { CallError } from '../../peers/rpc.ts'
-import { CallMethod } from '../../peers/methods.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { decodeVersioned, encodeVersioned } from '../../protocol/message.ts'
 import { shareGroupIdProblem } from '../../protocol/share-state-port.ts'
 import { type ShareCluster, sharePartitionKey } from '../ports.ts'
 import type { ShareCoordinator } from './share-coordinator.ts'
-import {
-  bareStateResult,
-  stateCallRequest,
-  stateCallResponse,
-  type StateCommand,
-  type StateCommandResult,
-} from './state-commands.ts'
+import { bareStateResult, SHARE_STATE_RPC, type StateCommand, type StateCommandResult } from './state-commands.ts'
 
 interface Queued {
   readonly command: StateCommand
@@ -128,14 +119,8 @@ export class ShareStateClient {
   async #execute(node: NodeId, commands: readonly StateCommand[]): Promise<readonly StateCommandResult[]> {
     const { calls, nodeId } = this.#cluster
     if (node === nodeId || calls === undefined) return this.#local.execute(commands)
-    try {
-      const request = encodeVersioned(stateCallRequest, 0, { commands })
-      const response = await calls.call(node, CallMethod.SHARE_STATE, request, this.#timeoutMs)
-      return decodeVersioned(stateCallResponse, response).value.results as readonly StateCommandResult[]
-    } catch (error) {
-      if (error instanceof CallError) return []
-      throw error
-    }
+    const response = await SHARE_STATE_RPC.tryCall(calls, node, { commands }, this.#timeoutMs)
+    return (response?.results ?? []) as readonly StateCommandResult[]
   }
 
   #retry(queued: Queued): void {

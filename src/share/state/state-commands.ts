@@ -1,9 +1,11 @@
-// The commands of the share coordinator, and their format between nodes (`CallMethod.SHARE_STATE`). One RPC carries many commands,
+// The commands of the share coordinator, and their format between nodes. One RPC carries many commands,
 // and its response has one result for each.
 
 import type { ErrorCode } from '../../protocol/error-codes.ts'
-import { type ValueOf, versioned } from '../../protocol/message.ts'
-import { array, field, int16, int32, int64, int8, string, struct, uuid } from '../../protocol/schema.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc } from '../../peers/define-rpc.ts'
+import { structBody } from '../../peers/rpc-bodies.ts'
+import { array, field, int16, int32, int64, int8, type Out, string, struct, uuid } from '../../protocol/schema.ts'
 import type { SharePartitionId } from '../ports.ts'
 import { NO_DELIVERY_TOTALS } from './share-state.ts'
 import { deliveryTotalsSchema, stateBatchSchema } from './state-records.ts'
@@ -54,22 +56,17 @@ const reportedState = struct([
   field('totals', deliveryTotalsSchema),
 ])
 
-export const stateCallRequest = versioned({
-  name: 'ShareStateRequest',
-  versions: [0, 0],
-  flexibleSince: 0,
-  fields: [field('commands', array(stateCommand))],
+const stateResult = struct([field('errorCode', int16), field('states', array(reportedState))])
+
+export const SHARE_STATE_RPC = defineRpc({
+  name: 'SHARE_STATE',
+  since: Level.SHARE_GROUPS,
+  request: structBody('ShareStateRequest', [field('commands', array(stateCommand))]),
+  response: structBody('ShareStateResponse', [field('results', array(stateResult))]),
 })
 
-export const stateCallResponse = versioned({
-  name: 'ShareStateResponse',
-  versions: [0, 0],
-  flexibleSince: 0,
-  fields: [field('results', array(struct([field('errorCode', int16), field('states', array(reportedState))])))],
-})
-
-export type StateCommand = ValueOf<typeof stateCallRequest>['commands'][number]
-export type ReportedState = ValueOf<typeof stateCallResponse>['results'][number]['states'][number]
+export type StateCommand = Out<typeof stateCommand>
+export type ReportedState = Out<typeof reportedState>
 
 export interface StateCommandResult {
   readonly errorCode: ErrorCode

@@ -1,12 +1,9 @@
 // Both ends of the RPCs in `messages.ts`. The items that one event loop turn has for a node share a frame, and those for this node are
 // handled without one. Nothing lingers: a batch grows only while the limit of frames in flight holds it back.
 
-import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
-import { CallError, type Rpc } from '../../peers/rpc.ts'
+import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import type { Env, Timer } from '../../env/env.ts'
-import { ProtocolError } from '../../protocol/errors.ts'
-import { decodeVersioned, encodeVersioned, join } from '../../protocol/message.ts'
 import type { BatchedRpcSpec } from './messages.ts'
 
 /** Resolves with the spec's `unknown` result where the node can't be reached or takes too long. */
@@ -19,7 +16,7 @@ export interface BatchedRpcsOptions {
   readonly env: Pick<Env, 'timers' | 'log'>
   readonly nodeId: NodeId
   /** Absent where there are no other nodes. */
-  readonly calls: Pick<Rpc, 'call' | 'handle'> | undefined
+  readonly calls: RpcTransport | undefined
 }
 
 interface Outbox<Item, Result> {
@@ -28,7 +25,6 @@ interface Outbox<Item, Result> {
   isScheduled: boolean
 }
 
-const VERSION = 0
 /** Frames share their connection with votes and heartbeats. */
 const FRAME_BYTES_MAX = 64 * 1024
 /** For each RPC and peer. A peer serves 256 calls at once, and the controller needs some of those. */
@@ -39,8 +35,6 @@ const CALL_MS_MAX = 5_000
 
 export class BatchedRpcs {
   readonly #options: BatchedRpcsOptions
-  /** By method, then by kind. */
-  readonly #servers = new Map<number, Map<number, (body: Uint8Array) => Promise<Uint8Array>>>()
   readonly #deadlines = new Set<() => void>()
   #closed = false
 
@@ -96,24 +90,17 @@ export class BatchedRpcs {
   ): Promise<readonly Result[]> {
     const { calls, env } = this.#options
     if (calls === undefined || this.#closed) return []
-    const body = join([Uint8Array.of(spec.kind), encodeVersioned(spec.request, VERSION, { items })])
     try {
-      const response = await calls.call(to, spec.method, body, CALL_MS_MAX)
-      return decodeVersioned(spec.response, response).value.items
+      return (await spec.rpc.call(calls, to, { items }, CALL_MS_MAX)).items
     } catch (error) {
-      if (!(error instanceof CallError || error instanceof ProtocolError)) throw error
-      const fields = { rpc: spec.request.name, node: to, error: error.message }
-      env.log[error instanceof CallError ? 'debug' : 'error']('a transaction RPC failed', fields)
+      if (!(error instanceof CallError)) throw error
+      env.log.debug('a transaction RPC failed', { rpc: spec.rpc.name, node: to, error: error.message })
       return []
     }
   }
 
   #serve<Item, Result>(spec: BatchedRpcSpec<Item, Result>, handle: HandleItems<Item, Result>): void {
-    const kinds = this.#servers.get(spec.method) ?? new Map()
-    this.#servers.set(spec.method, kinds)
-    assert(!kinds.has(spec.kind), 'an RPC is served twice')
-    kinds.set(spec.kind, async (body: Uint8Array) => {
-      const { items } = decodeVersioned(spec.request, body).value
+    spec.rpc.serve(this.#options.calls, async ({ items }) => {
       const results: Result[] = []
       let missing = items.length
       await new Promise<void>((resolve) => {
@@ -123,12 +110,7 @@ export class BatchedRpcs {
           if (--missing === 0) resolve()
         })
       })
-      return encodeVersioned(spec.response, VERSION, { items: results })
-    })
-    this.#options.calls?.handle(spec.method, async (_from, body) => {
-      const serve = this.#servers.get(spec.method)?.get(body[0] ?? -1)
-      if (serve === undefined) throw new ProtocolError(`the kind of RPC ${body[0]} is unknown`)
-      return serve(body.subarray(1))
+      return { items: results }
     })
   }
 

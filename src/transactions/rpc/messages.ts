@@ -2,9 +2,10 @@
 //
 // Request: int8 kind, int16 version, items. Response: int16 version, results.
 
-import { CallMethod } from '../../peers/methods.ts'
+import { Level } from '../../base/format-level.ts'
+import { defineRpc, type RpcDefinition } from '../../peers/define-rpc.ts'
+import { type RpcBody, structBody } from '../../peers/rpc-bodies.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { type MessageFormat, versioned } from '../../protocol/message.ts'
 import {
   array,
   bool,
@@ -20,24 +21,19 @@ import {
   uuid,
 } from '../../protocol/schema.ts'
 
-type ItemList<Item> = MessageFormat<{ readonly items: readonly Item[] }, { readonly items: readonly Item[] }>
+type ItemList<Item> = { readonly items: readonly Item[] }
 
 export interface BatchedRpcSpec<Item, Result> {
-  readonly method: number
-  /** Tells the RPCs of one method apart. */
-  readonly kind: number
-  readonly request: ItemList<Item>
-  readonly response: ItemList<Result>
+  readonly rpc: RpcDefinition<ItemList<Item>, ItemList<Result>>
   /** About how many bytes the item takes. */
   readonly bytesOf: (item: Item) => number
   /** The result of an item whose outcome is unknown. */
   readonly unknown: Result
 }
 
-function itemList<Item>(name: string, item: Type<Item>): ItemList<Item> {
-  const fields = [field('items', array(item))] as const
+function itemList<Item>(name: string, item: Type<Item>): RpcBody<ItemList<Item>, unknown> {
   // The compiler can't infer a struct's type from a field that is still generic.
-  return versioned({ name, versions: [0, 0], flexibleSince: 0, fields }) as unknown as ItemList<Item>
+  return structBody(name, [field('items', array(item))]) as unknown as RpcBody<ItemList<Item>, unknown>
 }
 
 const position = struct([field('coordinatorEpoch', int32), field('offset', int64)])
@@ -56,10 +52,13 @@ const joinResult = struct([field('errorCode', int16), field('position', position
 export type JoinRpcResult = Out<typeof joinResult>
 
 export const JOIN_RPC: BatchedRpcSpec<Out<typeof joinItem>, JoinRpcResult> = {
-  method: CallMethod.TRANSACTION_COORDINATOR,
-  kind: 0,
-  request: itemList('TransactionJoinRequest', joinItem),
-  response: itemList('TransactionJoinResponse', joinResult),
+  rpc: defineRpc({
+    name: 'TRANSACTION_COORDINATOR',
+    kind: 0,
+    since: Level.TRANSACTIONS,
+    request: itemList('TransactionJoinRequest', joinItem),
+    response: itemList('TransactionJoinResponse', joinResult),
+  }),
   bytesOf: ({ transactionalId, topic }) => 36 + transactionalId.length + topic.length,
   unknown: { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, position: { coordinatorEpoch: -1, offset: -1 } },
 }
@@ -84,10 +83,13 @@ export type TransactionInquiry = Out<typeof inquiryItem>
 export type TransactionInquiryResult = Out<typeof inquiryResult>
 
 export const INQUIRY_RPC: BatchedRpcSpec<TransactionInquiry, TransactionInquiryResult> = {
-  method: CallMethod.TRANSACTION_COORDINATOR,
-  kind: 1,
-  request: itemList('TransactionInquiryRequest', inquiryItem),
-  response: itemList('TransactionInquiryResponse', inquiryResult),
+  rpc: defineRpc({
+    name: 'TRANSACTION_COORDINATOR',
+    kind: 1,
+    since: Level.TRANSACTIONS,
+    request: itemList('TransactionInquiryRequest', inquiryItem),
+    response: itemList('TransactionInquiryResponse', inquiryResult),
+  }),
   bytesOf: ({ shards, transactions }) =>
     transactions.reduce((sum, { topic }) => sum + 16 + topic.length, 4 * shards.length),
   unknown: { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, verdicts: [] },
@@ -108,20 +110,26 @@ export type MarkerRpcItem = Out<typeof markerItem>
 
 /** The results are error codes. */
 export const MARKER_RPC: BatchedRpcSpec<MarkerRpcItem, number> = {
-  method: CallMethod.TRANSACTION_MARKERS,
-  kind: 0,
-  request: itemList('TransactionMarkerRequest', markerItem),
-  response: itemList('TransactionMarkerResponse', int16),
+  rpc: defineRpc({
+    name: 'TRANSACTION_MARKERS',
+    kind: 0,
+    since: Level.TRANSACTIONS,
+    request: itemList('TransactionMarkerRequest', markerItem),
+    response: itemList('TransactionMarkerResponse', int16),
+  }),
   bytesOf: () => 50,
   unknown: ErrorCode.REQUEST_TIMED_OUT,
 }
 
 /** Tells a node to look for orphaned transactions at once. The item is the sender's node id; the result says whether it will. */
 export const ORPHAN_CHECK_RPC: BatchedRpcSpec<number, boolean> = {
-  method: CallMethod.TRANSACTION_MARKERS,
-  kind: 1,
-  request: itemList('OrphanCheckRequest', int32),
-  response: itemList('OrphanCheckResponse', bool),
+  rpc: defineRpc({
+    name: 'TRANSACTION_MARKERS',
+    kind: 1,
+    since: Level.TRANSACTIONS,
+    request: itemList('OrphanCheckRequest', int32),
+    response: itemList('OrphanCheckResponse', bool),
+  }),
   bytesOf: () => 4,
   unknown: false,
 }

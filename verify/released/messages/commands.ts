@@ -6,7 +6,7 @@ import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from '../../../src
 import { type CommandName, COMMANDS } from '../../../src/controller/command-table.ts'
 import { DONE, failed } from '../../../src/controller/commands.ts'
 import type { MemberChange } from '../../../src/controller/members/member-commands.ts'
-import type * as json from '../../../src/protocol/json.ts'
+import type { json } from '../../../src/protocol/json.ts'
 import { commands as firstCommands, type Exchange } from '../formats/commands.ts'
 import { roundTrip, type Sample } from './sample.ts'
 

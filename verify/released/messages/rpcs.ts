@@ -1,19 +1,31 @@
-// The RPCs between nodes. Most of them encode their bodies inline, so a sample plays both the caller and the callee.
+// Requests and responses of every RPC between nodes. A sample lists their values, or records a real caller and its handler.
 
 import assert from 'node:assert/strict'
 import { SkippedOffsets, type SkippedOffsetsOptions } from '../../../src/admin/metrics/skipped-offsets.ts'
 import { NodeClusterProbe } from '../../../src/admin/scaling/cluster-probe.ts'
-import { asLeaderEpoch, asLogId, asNodeId } from '../../../src/base/brand.ts'
+import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../../src/base/brand.ts'
 import { Level, LEVEL_FEATURE } from '../../../src/base/format-level.ts'
+import type { RpcDefinition } from '../../../src/peers/define-rpc.ts'
 import { CallMethod } from '../../../src/peers/methods.ts'
-import type { CallHandler, Rpc } from '../../../src/peers/rpc.ts'
+import type { CallHandler, RpcTransport } from '../../../src/peers/rpc.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
 import { FakeClock } from '../../../src/env/testing/fake-clock.ts'
 import type { ReplicatedLog } from '../../../src/replicated-log/replicated-log.ts'
+import { BUILD_RPC } from '../../../src/peers/peer-levels.ts'
+import { STOPPING_RPC } from '../../../src/peers/stop-order.ts'
+import { CATCH_UP_CREDIT_RPC } from '../../../src/replication/catch-up/catch-up-throttle.ts'
+import { CATCH_UPS_RPC } from '../../../src/replication/catch-up/catch-ups.ts'
+import { VERIFY_REMOTE_RPC } from '../../../src/replication/catch-up/remote-starts.ts'
+import { SCHEMA_REGISTRY_RPC } from '../../../src/schema-registry/rpc.ts'
+import { CONTROLLER_RPC } from '../../../src/server/open-metadata.ts'
+import { SHARE_PAUSE_RPC } from '../../../src/share/fetch/pause-calls.ts'
+import { SHARE_PARTITION_RPC } from '../../../src/share/leader-calls.ts'
+import { newStateCommand, SHARE_STATE_RPC, StateCommandKind } from '../../../src/share/state/state-commands.ts'
+import { INQUIRY_RPC, JOIN_RPC, MARKER_RPC, ORPHAN_CHECK_RPC } from '../../../src/transactions/rpc/messages.ts'
 import * as today from '../formats/all.ts'
 import { plain } from '../formats/format.ts'
 import { talk } from '../talk.ts'
-import type { Sample } from './sample.ts'
+import { roundTrip, type Sample } from './sample.ts'
 
 type MethodName = keyof typeof CallMethod
 
@@ -24,7 +36,7 @@ const leader = { nodeId: four, epoch: asLeaderEpoch(1) }
 function loopback(expected: number) {
   let handler: CallHandler | undefined
   const sent: Uint8Array[] = []
-  const calls: Pick<Rpc, 'call' | 'handle'> = {
+  const calls: RpcTransport = {
     handle: (method, one) => {
       assert.equal(method, expected)
       handler = one
@@ -68,29 +80,31 @@ const skippedOffsets: Sample = async () => {
 
 const diskUsage: Sample = async () => {
   const { calls, sent } = loopback(23)
-  const logId = asLogId('t-0')
   const { disk, timers } = new Simulation(1).host('node').boot()
   Object.assign(disk, { freeBytes: async () => 30, sizeBytes: async () => 100 })
   const probe = new NodeClusterProbe({
     env: { disk, timers },
     dataDir: '/',
-    knowsMethod: () => true,
+    buildOf: () => ({ levels: { min: 1, max: 1 }, lastCall: 23 }),
     isTrusted: () => true,
     host: {
       nodeId: one,
       isUp: () => true,
       isLeaderEligible: () => true,
-      get: (id) => (id === logId ? ({ bytes: 7 } as ReplicatedLog) : undefined),
+      get: (id) => (id === log ? ({ bytes: 7 } as ReplicatedLog) : undefined),
       leaderOf: () => leader,
     },
     calls,
   })
   assert.deepEqual(await probe.diskOf(four), { freeBytes: 30, totalBytes: 100 })
-  assert.deepEqual(await probe.sizesOf([logId, asLogId('t-1')]), new Map([[logId, 7]]))
+  assert.deepEqual(await probe.sizesOf([log, asLogId('t-1')]), new Map([[log, 7]]))
   return sent
 }
 
 const CALL_METHOD_AT = 5
+const CALL_BODY_AT = 7
+const ANSWER_BODY_AT = 6
+const callIdOf = (frame: Buffer): number => frame.readUInt32BE(1)
 
 /** The frames of one method in a conversation of `formats/`: its calls, and the responses to them. */
 function framesOf(which: number, name: MethodName): Sample {
@@ -99,7 +113,6 @@ function framesOf(which: number, name: MethodName): Sample {
     const { said, ...understood } = await talk(today, today, which)
     assert.deepEqual(plain(understood), plain({ heard, learned }))
     const frames = said.map((frame) => Buffer.from(frame))
-    const callIdOf = (frame: Buffer): number => frame.readUInt32BE(1)
     const isCall = (frame: Buffer): boolean =>
       frame[0] === today.FrameKind.CALL && frame.readUInt16BE(CALL_METHOD_AT) === CallMethod[name]
     const ids = new Set(frames.filter(isCall).map(callIdOf))
@@ -107,26 +120,105 @@ function framesOf(which: number, name: MethodName): Sample {
   }
 }
 
+function exchange<Request, Response>(
+  rpc: RpcDefinition<Request, Response>,
+  request: NoInfer<Request>,
+  response: NoInfer<Response>,
+): readonly [string, Sample] {
+  const sample: Sample = () => [
+    roundTrip(
+      request,
+      (value) => rpc.request.encode(value),
+      (bytes) => rpc.request.decode(bytes),
+    ),
+    roundTrip(
+      response,
+      (value) => rpc.response.encode(value),
+      (bytes) => rpc.response.decode(bytes, request),
+    ),
+  ]
+  return [`rpc ${rpc.name}`, sample]
+}
+
+const log = asLogId('t-0')
+const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'
+const producer = { producerId: 7, producerEpoch: 3 }
+const transaction = { ...producer, topic: 'a', partition: 5 }
+const position = { coordinatorEpoch: 4, offset: 9 }
+const sharePartition = { groupId: 'workers', topicId, partition: 3 }
+const schema = {
+  schemaType: 'AVRO',
+  schema: '"string"',
+  references: [{ name: 'b', subject: 'b', version: 1 }],
+} as const
+
 export const rpcSamples: readonly (readonly [name: string, Sample])[] = [
   ...today.conversations.flatMap(({ methods }, which) =>
     methods.map((name) => [`rpc ${name}`, framesOf(which, name)] as const),
   ),
   ['rpc SKIPPED_OFFSETS', skippedOffsets],
   ['rpc DISK_USAGE', diskUsage],
+  // `commands.ts` has the bodies.
+  exchange(CONTROLLER_RPC, Uint8Array.of(1), Uint8Array.of(2)),
+  exchange(BUILD_RPC, null, { min: 1, max: 2, version: '0.2.0', knownForMs: 500, lastCall: 24 }),
+  exchange(STOPPING_RPC, { turn: 7, leaves: true, reaches: [] }, { turn: 8, leaves: false, reaches: [2] }),
+  exchange(
+    JOIN_RPC.rpc,
+    { items: [{ transactionalId: 't', ...transaction, topicId, verifyOnly: true }] },
+    { items: [{ errorCode: 90, position }] },
+  ),
+  exchange(
+    INQUIRY_RPC.rpc,
+    { items: [{ shards: [6], abort: true, transactions: [transaction] }] },
+    { items: [{ errorCode: 16, verdicts: [105] }] },
+  ),
+  exchange(
+    MARKER_RPC.rpc,
+    {
+      items: [{ topicId, partition: 5, leaderEpoch: 6, ...producer, committed: true, transactionVersion: 2, position }],
+    },
+    { items: [52] },
+  ),
+  exchange(ORPHAN_CHECK_RPC.rpc, { items: [3] }, { items: [true] }),
+  exchange(
+    SHARE_STATE_RPC,
+    { commands: [newStateCommand(StateCommandKind.READ, sharePartition)] },
+    { results: [{ errorCode: 15, states: [] }] },
+  ),
+  exchange(
+    SHARE_PARTITION_RPC,
+    { appends: [], describes: [], resumes: [sharePartition] },
+    { appended: [], described: [] },
+  ),
+  exchange(SHARE_PAUSE_RPC, { groupId: 'workers', memberId: 'm', durationMs: 3000 }, { isIdle: true }),
+  exchange(
+    SCHEMA_REGISTRY_RPC,
+    {
+      command: { kind: 'lookUp', subject: 'a', input: schema, normalize: false, deleted: true },
+      asker: { principal: { type: 'User', name: 'alice' }, clientHost: '::1', listener: 'HTTP', via: 'http' },
+      timeoutMs: 1,
+    },
+    {
+      kind: 'result',
+      result: { subject: 'a', version: 1, id: 2, guid: 'g', ...schema, ts: 3, deleted: false },
+      appliedTo: 4,
+    },
+  ),
+  exchange(CATCH_UPS_RPC, null, [{ log, leader: one, nodeId: four, bytesDone: 5, bytesTotal: 9, bytesPerSecond: 2 }]),
+  exchange(CATCH_UP_CREDIT_RPC, 258, 8 << 20),
+  exchange(VERIFY_REMOTE_RPC, { log, from: asOffset(7), to: asOffset(2 ** 40) }, -1),
 ]
 
-/** The RPCs whose bytes are pinned beside their code: the test file, and the test's name. */
-export const PINNED_ELSEWHERE: Readonly<Partial<Record<MethodName, readonly [file: string, test: string]>>> = {
-  CONTROLLER: ['verify/released/messages.test.ts', 'every controller command has a fixture'],
-  BUILD: ['src/peers/peer-levels.test.ts', 'a build says its levels and its version'],
-  STOPPING: ['src/peers/stop-order.test.ts', 'what nodes tell each other keeps its bytes'],
-  TRANSACTION_COORDINATOR: ['src/transactions/rpc/messages.test.ts', 'a join'],
-  TRANSACTION_MARKERS: ['src/transactions/rpc/messages.test.ts', 'a marker'],
-  SHARE_STATE: ['src/share/rpc-formats.test.ts', 'the RPCs of level 10'],
-  SHARE_PARTITION: ['src/share/rpc-formats.test.ts', 'the RPCs of level 10'],
-  SHARE_PAUSE: ['src/share/rpc-formats.test.ts', 'the RPC of level 15'],
-  SCHEMA_REGISTRY: ['src/schema-registry/formats.test.ts', 'the records and RPCs of level 11'],
-  CATCH_UPS: ['src/replication/catch-up/catch-up-calls.test.ts', 'CATCH_UPS'],
-  CATCH_UP_CREDIT: ['src/replication/catch-up/catch-up-calls.test.ts', 'CATCH_UP_CREDIT'],
-  VERIFY_REMOTE: ['src/replication/catch-up/catch-up-calls.test.ts', 'VERIFY_REMOTE'],
+/** The bodies in an RPC's sample, each request with its response. */
+export function exchangesOf(name: string, sample: readonly Uint8Array[]): (readonly [Uint8Array, Uint8Array])[] {
+  const isFramed = today.conversations.some(({ methods }) => methods.some((method) => method === name))
+  if (!isFramed) return sample.flatMap((body, i) => (i % 2 === 0 ? [[body, sample[i + 1]!] as const] : []))
+  const byCall = Map.groupBy(
+    sample.map((frame) => Buffer.from(frame)),
+    callIdOf,
+  )
+  return Array.from(byCall.values(), ([call, answer]) => [
+    call!.subarray(CALL_BODY_AT),
+    answer!.subarray(ANSWER_BODY_AT),
+  ])
 }

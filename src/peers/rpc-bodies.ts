@@ -1,0 +1,68 @@
+// The encodings of an RPC's request and response. A new RPC uses `structBody` or `jsonBody`, to which a later build can add fields.
+
+import { json } from '../protocol/json.ts'
+import { decodeVersioned, encodeVersioned, join, versioned } from '../protocol/message.ts'
+import { Reader } from '../protocol/reader.ts'
+import type { Field, Out, struct } from '../protocol/schema.ts'
+import { Writer } from '../protocol/writer.ts'
+
+/** The body of a response is decoded with its request as `context`. */
+export interface RpcBody<Value, Context = void> {
+  encode(value: Value): Uint8Array
+  /** Throws if the bytes are malformed. */
+  decode(bytes: Uint8Array, context: Context): Value
+}
+
+type StructOf<F extends readonly Field[]> = Out<ReturnType<typeof struct<F>>>
+
+/**
+ * An int16 version and a struct in Kafka's flexible encoding, whose unknown tagged fields are skipped. `version` is the one that is
+ * written. A higher one is refused, unless `newerAs` is set (see `decodeVersioned`).
+ */
+export function structBody<const F extends readonly Field[]>(
+  name: string,
+  fields: F,
+  { version = 0, ...options }: { readonly version?: number; readonly newerAs?: 'last' } = {},
+): RpcBody<StructOf<F>, unknown> {
+  const format = versioned({ name, versions: [0, version], flexibleSince: 0, fields })
+  return {
+    // Whatever a struct reads it can write, but the compiler can't see that while the fields are generic.
+    encode: (value) => encodeVersioned(format, version, value as never),
+    decode: (bytes) => decodeVersioned(format, bytes, options).value,
+  }
+}
+
+const utf8 = new TextDecoder('utf-8', { fatal: true })
+
+/** Keys are written in the order of the value. Unknown fields are tolerated. */
+export function jsonBody<Value>(type: json.Type<Value>): RpcBody<Value, unknown> {
+  return jsonBodyFor(() => type)
+}
+
+/** As `jsonBody`, for a response whose type depends on the request. */
+export function jsonBodyFor<Value, Request>(typeFor: (request: Request) => json.Type<Value>): RpcBody<Value, Request> {
+  return {
+    encode: (value) => Buffer.from(JSON.stringify(value)),
+    decode: (bytes, request) => json.check(typeFor(request), JSON.parse(utf8.decode(bytes)), 'body'),
+  }
+}
+
+/** A fixed layout without a version. Bytes that `read` leaves are ignored. */
+export function binaryBody<Value>(
+  read: (reader: Reader) => Value,
+  write: (writer: Writer, value: Value) => void,
+): RpcBody<Value, unknown> {
+  return {
+    encode: (value) => {
+      const writer = new Writer(96)
+      write(writer, value)
+      return join(writer.finish())
+    },
+    decode: (bytes) => read(new Reader(bytes)),
+  }
+}
+
+export const emptyBody: RpcBody<null, unknown> = { encode: () => new Uint8Array(0), decode: () => null }
+
+/** For a body that has a codec of its own. */
+export const opaqueBody: RpcBody<Uint8Array, unknown> = { encode: (bytes) => bytes, decode: (bytes) => bytes }
