@@ -7,8 +7,8 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wr
 import { availableParallelism, constants } from 'node:os'
 import { dirname, join, relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { bundle } from './bundle.mjs'
-import { bundleConsole } from './bundle-console.mjs'
+import { bundle } from './build/bundle.mjs'
+import { bundleConsole } from './build/bundle-console.mjs'
 import { LONG_TESTS, writeBatches } from './test-batches.mjs'
 import { install } from './install.mjs'
 
@@ -22,7 +22,7 @@ const programs = {
   'chaos-bugs': 'verify/chaos/bugs/main.ts',
   compat: 'test/compat/run.ts',
   'complete-lock': 'tools/complete-lock.ts',
-  docs: 'tools/docs.ts',
+  docs: 'tools/docs/generate.ts',
   failures: 'verify/cluster/run.ts',
   fuzz: 'verify/storage/fuzz.ts',
   image: 'test/image/run.ts',
@@ -30,7 +30,7 @@ const programs = {
   kubernetes: 'test/kubernetes/run.ts',
   model: 'verify/model/run.ts',
   mutants: 'verify/mutants/main.ts',
-  screenshots: 'tools/screenshots.ts',
+  screenshots: 'tools/docs/screenshots.ts',
   sim: 'verify/sim/main.ts',
   verify: 'verify/main.ts',
 }
@@ -83,9 +83,9 @@ function build({ say: aloud = false } = {}) {
     'package.json',
     'tsconfig.json',
     'tsconfig.build.json',
-    join('tools', 'bundle.mjs'),
-    join('tools', 'bundle-console.mjs'),
-    join('tools', 'shared-parts.ts'),
+    join('tools', 'build', 'bundle.mjs'),
+    join('tools', 'build', 'bundle-console.mjs'),
+    join('tools', 'build', 'shared-parts.ts'),
     ...filesUnder('src', isSource),
     ...filesUnder('console', (name) => !name.endsWith('.test.ts')),
   ]

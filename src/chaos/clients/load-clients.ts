@@ -32,7 +32,7 @@ export const systemPython = '/usr/bin/python3'
 
 const isBuilt = import.meta.filename.endsWith('.js')
 
-/** One of the programs that lie beside this file; those of the package lie in a folder of their own (tools/bundle.mjs). */
+/** One of the programs that lie beside this file; those of the package lie in a folder of their own (tools/build/bundle.mjs). */
 export function clientProgram(file: string): string {
   return path.join(import.meta.dirname, isBuilt ? '../load' : '.', file)
 }

@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { apiPage, unlistedOperations } from './docs-api.ts'
-import { configurationPage, unlisted } from './docs-configuration.ts'
-import { generatedPages } from './docs.ts'
+import { apiPage, unlistedOperations } from './api.ts'
+import { configurationPage, unlisted } from './configuration.ts'
+import { generatedPages } from './generate.ts'
 
 for (const { path, text } of await generatedPages()) {
   test(`${path} is up to date (else: npm run docs)`, () => {
-    assert.equal(readFileSync(join(import.meta.dirname, '..', path), 'utf8'), text)
+    assert.equal(readFileSync(join(import.meta.dirname, '../..', path), 'utf8'), text)
   })
 }
 

@@ -1,12 +1,12 @@
 // docs/reference/compatibility.md from the broker's table of APIs, with the notes of their handlers, and the list of clients that the
 // client suites run.
 
-import { servedApis } from '../src/broker/api-table.ts'
-import type { ServedApi } from '../src/broker/dispatcher.ts'
-import { API_KEYS } from '../src/protocol/api-keys.ts'
-import { clients } from './compatibility-clients.ts'
-import { type ClientLogins, clientLogins, LOGIN_WAYS } from '../harness/docs/client-logins.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { servedApis } from '../../src/broker/api-table.ts'
+import type { ServedApi } from '../../src/broker/dispatcher.ts'
+import { API_KEYS } from '../../src/protocol/api-keys.ts'
+import { clients } from './clients.ts'
+import { type ClientLogins, clientLogins, LOGIN_WAYS } from '../../harness/docs/client-logins.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 export function compatibilityPage(): string {
   const apis = servedApis(anything()).toSorted((a, b) => a.key - b.key)

@@ -1,5 +1,5 @@
 // Reduces a source map to what a stack trace needs: the source file and line of each generated position. Exact columns and names make up
-// three quarters of a map. Plain JavaScript, as tools/bundle.mjs, which calls it.
+// three quarters of a map. Plain JavaScript, as tools/build/bundle.mjs, which calls it.
 
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'
 

@@ -8,14 +8,14 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Browser, Page } from 'playwright-core'
-import { provide } from '../harness/install/provide.ts'
-import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
-import { openBrowser, openPage } from '../harness/browser.ts'
-import { sleep } from '../src/chaos/processes/process.ts'
-import { commandLine } from '../harness/command-line.ts'
+import { provide } from '../../harness/install/provide.ts'
+import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
+import { openBrowser, openPage } from '../../harness/browser.ts'
+import { sleep } from '../../src/chaos/processes/process.ts'
+import { commandLine } from '../../harness/command-line.ts'
 import { takeReport } from './screenshot-report.ts'
 
-const images = path.join(import.meta.dirname, '..', 'docs', 'images')
+const images = path.join(import.meta.dirname, '../..', 'docs', 'images')
 const PORT_BASE = 19_600
 
 const { values: options } = commandLine(import.meta.filename, {

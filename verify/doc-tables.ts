@@ -4,11 +4,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { anomalyMeanings } from '../src/chaos/report/anomaly-meanings.ts'
-import { scenarios } from '../verify/cluster/scenarios.ts'
-import { membershipVariants } from '../verify/model/membership/variants.ts'
-import { variants } from '../verify/model/replication/variants.ts'
-import { transactionVariants } from '../verify/model/transactions/variants.ts'
-import { problemMeanings } from '../verify/sim/world/problems.ts'
+import { scenarios } from './cluster/scenarios.ts'
+import { membershipVariants } from './model/membership/variants.ts'
+import { variants } from './model/replication/variants.ts'
+import { transactionVariants } from './model/transactions/variants.ts'
+import { problemMeanings } from './sim/world/problems.ts'
 import { markdownTable } from '../harness/docs/markdown.ts'
 
 const meanings = (of: Readonly<Record<string, string>>): string =>

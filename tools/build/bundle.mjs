@@ -33,7 +33,7 @@ export function bundle(outDir) {
       outdir: outDir,
       // As deep as the sources, so that what is looked up from `import.meta.url` is found from here too.
       chunkNames: 'parts/[name]-[hash]',
-      inject: ['tools/shared-parts.ts'],
+      inject: ['tools/build/shared-parts.ts'],
       bundle: true,
       splitting: true,
       format: 'esm',

@@ -5,12 +5,12 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Command, CommanderError } from 'commander'
-import { Failure } from '../src/base/failure.ts'
-import { commands } from '../src/cli/commands.ts'
-import { programFor } from '../src/cli/program.ts'
-import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } from '../harness/docs/manual-commands.ts'
+import { Failure } from '../../src/base/failure.ts'
+import { commands } from '../../src/cli/commands.ts'
+import { programFor } from '../../src/cli/program.ts'
+import { chronikCalls, commandLines, quotedCommands, showsOutput, transcript } from '../../harness/docs/manual-commands.ts'
 
-const root = join(import.meta.dirname, '..')
+const root = join(import.meta.dirname, '../..')
 const pages = ['README.md', ...globSync('docs/**/*.md', { cwd: root, exclude: ['docs/decisions'] })]
 /** Prose may name a command or an option without its arguments, or with placeholders. */
 const INCOMPLETE = /missingArgument|MissingArgument|missingMandatory|invalidArgument|^missing the name/

@@ -1,11 +1,11 @@
 // The part of docs/reference/configuration.md about bounds that no setting moves, from the constants of the program.
 
-import { READERS_MAX } from '../src/admin/watch/feed.ts'
-import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '../src/env/http.ts'
-import { BATCH_BYTES_MAX } from '../src/records/batch-header.ts'
-import { UNCOMPRESSED_BYTES_MAX } from '../src/records/codecs.ts'
-import { PEERS_MAX } from '../src/server/cluster-options.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { READERS_MAX } from '../../src/admin/watch/feed.ts'
+import { HTTP_BODY_BYTES_MAX, HTTP_CONNECTIONS_MAX } from '../../src/env/http.ts'
+import { BATCH_BYTES_MAX } from '../../src/records/batch-header.ts'
+import { UNCOMPRESSED_BYTES_MAX } from '../../src/records/codecs.ts'
+import { PEERS_MAX } from '../../src/server/cluster-options.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const MIB = 1024 * 1024
 

@@ -1,14 +1,14 @@
 // docs/reference/configuration.md from the options table and the config tables.
 
-import { allBrokerConfigs, brokerConfigs } from '../src/base/config/broker-configs.ts'
-import type { AnyConfigDefinition, ConfigValue } from '../src/base/config/definition.ts'
-import { groupConfigs } from '../src/base/config/group-configs.ts'
-import { GROUP_CONFIG_BOUNDS } from '../src/base/config/group-default-configs.ts'
-import { kafkaOnlyConfigs } from '../src/base/config/kafka-configs.ts'
-import { topicConfigs } from '../src/base/config/topic-configs.ts'
-import { processSettings, type Setting, settings } from '../src/cli/options/options.ts'
-import { boundsTable } from './docs-bounds.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { allBrokerConfigs, brokerConfigs } from '../../src/base/config/broker-configs.ts'
+import type { AnyConfigDefinition, ConfigValue } from '../../src/base/config/definition.ts'
+import { groupConfigs } from '../../src/base/config/group-configs.ts'
+import { GROUP_CONFIG_BOUNDS } from '../../src/base/config/group-default-configs.ts'
+import { kafkaOnlyConfigs } from '../../src/base/config/kafka-configs.ts'
+import { topicConfigs } from '../../src/base/config/topic-configs.ts'
+import { processSettings, type Setting, settings } from '../../src/cli/options/options.ts'
+import { boundsTable } from './bounds.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 export function configurationPage(): string {
   const own = settings.filter(({ key }) => Object.hasOwn(processSettings, key))

@@ -1,9 +1,9 @@
 // docs/reference/metrics.md from what a node declares: one is started in the simulated world and asked.
 
-import { BYTES, SECONDS, type Buckets } from '../src/base/metrics/buckets.ts'
-import { SIM_S3_CONFIGS, SimS3 } from '../src/objects/testing/sim-s3.ts'
-import { SimCluster } from '../src/server/testing/sim-cluster.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { BYTES, SECONDS, type Buckets } from '../../src/base/metrics/buckets.ts'
+import { SIM_S3_CONFIGS, SimS3 } from '../../src/objects/testing/sim-s3.ts'
+import { SimCluster } from '../../src/server/testing/sim-cluster.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 export async function metricsPage(): Promise<string> {
   const cluster = SimCluster.off({ nodes: 1, config: SIM_S3_CONFIGS })

@@ -3,13 +3,13 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { chartSchemaText } from './chart-schema.ts'
-import { dashboardText } from './dashboard.ts'
-import { apiPage } from './docs-api.ts'
-import { compatibilityPage } from './docs-compatibility.ts'
-import { configurationPage } from './docs-configuration.ts'
-import { metricsPage } from './docs-metrics.ts'
-import { withTables } from './docs-tables.ts'
+import { chartSchemaText } from '../ops/chart-schema.ts'
+import { dashboardText } from '../ops/dashboard.ts'
+import { apiPage } from './api.ts'
+import { compatibilityPage } from './compatibility.ts'
+import { configurationPage } from './configuration.ts'
+import { metricsPage } from './metrics.ts'
+import { withTables } from '../../verify/doc-tables.ts'
 
 export interface GeneratedPage {
   /** Relative to the repository. */
@@ -18,7 +18,7 @@ export interface GeneratedPage {
 }
 
 const CHART = 'ops/helm/chronik'
-const fileText = (path: string): string => readFileSync(join(import.meta.dirname, '..', path), 'utf8')
+const fileText = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
 
 export async function generatedPages(): Promise<readonly GeneratedPage[]> {
   return [
@@ -40,6 +40,6 @@ export async function generatedPages(): Promise<readonly GeneratedPage[]> {
 
 if (import.meta.main) {
   for (const { path, text } of await generatedPages()) {
-    writeFileSync(join(import.meta.dirname, '..', path), text)
+    writeFileSync(join(import.meta.dirname, '../..', path), text)
   }
 }

@@ -1,11 +1,11 @@
 // docs/reference/api.md from the table of operations that serves the HTTP API.
 
-import { API_PATH } from '../src/admin/api-path.ts'
-import { type OperationTable, schemaOf } from '../src/admin/api/openapi.ts'
-import type { Operation, Subject } from '../src/admin/api/operation.ts'
-import { operations } from '../src/admin/api/operations.ts'
-import { type JsonSchema, wanted } from '../src/admin/api/wanted.ts'
-import { markdownTable } from '../harness/docs/markdown.ts'
+import { API_PATH } from '../../src/admin/api-path.ts'
+import { type OperationTable, schemaOf } from '../../src/admin/api/openapi.ts'
+import type { Operation, Subject } from '../../src/admin/api/operation.ts'
+import { operations } from '../../src/admin/api/operations.ts'
+import { type JsonSchema, wanted } from '../../src/admin/api/wanted.ts'
+import { markdownTable } from '../../harness/docs/markdown.ts'
 
 const SUBJECTS: readonly Subject[] = [
   'Cluster',

@@ -1,10 +1,10 @@
 // The schema of the chart's values, which Helm checks before anything else: its own values, and every setting of a node. What may not be
 // given says where it comes from, in the only place of a schema that Helm shows: the value that it must have.
 
-import { encryptionConfigs } from '../src/base/config/encryption-configs.ts'
-import type { AnyConfigDefinition } from '../src/base/config/definition.ts'
-import { environmentName, settings } from '../src/cli/options/options.ts'
-import { MEMBERS_MAX } from '../src/controller/members/member-image.ts'
+import { encryptionConfigs } from '../../src/base/config/encryption-configs.ts'
+import type { AnyConfigDefinition } from '../../src/base/config/definition.ts'
+import { environmentName, settings } from '../../src/cli/options/options.ts'
+import { MEMBERS_MAX } from '../../src/controller/members/member-image.ts'
 
 /** Settings that the chart gives by itself, and which value of it stands for them. */
 const ofTheChart: Readonly<Record<string, string>> = {

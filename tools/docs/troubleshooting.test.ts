@@ -5,7 +5,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 
-const cwd = join(import.meta.dirname, '..')
+const cwd = join(import.meta.dirname, '../..')
 const read = (path: string): string => readFileSync(join(cwd, path), 'utf8')
 
 test('the symptoms and metrics of the troubleshooting page occur in the sources', () => {

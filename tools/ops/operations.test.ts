@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, test } from 'node:test'
-import { resolveBrokerConfigs } from '../src/base/config/resolve.ts'
-import { settings } from '../src/cli/options/options.ts'
-import { STOP_MS_MAX } from '../src/cli/start/stopping.ts'
+import { resolveBrokerConfigs } from '../../src/base/config/resolve.ts'
+import { settings } from '../../src/cli/options/options.ts'
+import { STOP_MS_MAX } from '../../src/cli/start/stopping.ts'
 import { dashboardText } from './dashboard.ts'
 
-const read = (path: string): string => readFileSync(join(import.meta.dirname, '..', path), 'utf8')
+const read = (path: string): string => readFileSync(join(import.meta.dirname, '../..', path), 'utf8')
 const rules = read('ops/prometheus/alerts.yaml')
 
 const all = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map((match) => match[1] ?? '')

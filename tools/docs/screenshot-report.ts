@@ -4,10 +4,10 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Browser } from 'playwright-core'
-import { openPage } from '../harness/browser.ts'
-import { run } from '../src/chaos/processes/process.ts'
+import { openPage } from '../../harness/browser.ts'
+import { run } from '../../src/chaos/processes/process.ts'
 
-const program = path.join(import.meta.dirname, '..', 'bin', 'chronik')
+const program = path.join(import.meta.dirname, '../..', 'bin', 'chronik')
 
 export async function takeReport(browser: Browser, file: string): Promise<void> {
   const reports = mkdtempSync(path.join(tmpdir(), 'chronik-screenshots-'))
