@@ -57,12 +57,6 @@ export function whyBroken({ target, anchor }: Reference, files: readonly SourceF
     : `${target} has no heading #${anchor}`
 }
 
-/** The changelog links to pages at the top of docs/, where they were when it was written. */
-function atNewPlace({ target, anchor }: Reference, files: readonly SourceFile[]): Reference {
-  const name = target.replace('operations.md', 'production.md').replace('docs', '')
-  return { target: files.find(({ path }) => path !== target && path.endsWith(name))?.path ?? target, anchor }
-}
-
 export const docLinks: Rule = {
   name: 'doc-links',
   why: 'pages, messages, alerts and comments name files and headings that exist',
@@ -76,7 +70,6 @@ export const docLinks: Rule = {
       .filter(({ path }) => !/^tools\/(.*\/)?tidy/.test(path))
       .flatMap((file) =>
         (file.path.endsWith('.md') ? linksIn(file) : mentionsIn(file.text)).flatMap((reference): Problem[] => {
-          if (file.path === 'CHANGELOG.md') reference = atNewPlace(reference, files)
           const detail = forwarding.has(reference.target)
             ? `${reference.target} has moved`
             : whyBroken(reference, files)
