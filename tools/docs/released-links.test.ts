@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process'
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { mentionsIn, whyBroken } from '../../tools/tidy-docs.ts'
+import { mentionsIn, whyBroken } from '../tidy-docs.ts'
 import { whyMissing } from '../../harness/released/checkout.ts'
 import { RELEASES } from '../../harness/released/releases.ts'
 
