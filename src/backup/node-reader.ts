@@ -8,11 +8,11 @@ import {
   placeKey,
 } from '../client/consumer/fetch-session.ts'
 import { isTransient, KafkaError } from '../client/client-error.ts'
-import { sleepBy } from '../client/client-env.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
 import { askOffsets, EARLIEST, LATEST } from '../client/partition-offsets.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
+import { sleepFor } from '../env/retry.ts'
 import { ErrorCode, errorName, isRetriable } from '../protocol/error-codes.ts'
 import { BadBatchError } from '../records/read.ts'
 
@@ -135,7 +135,7 @@ export class NodeReader<P extends Followed> {
         if (this.#isClosed) break
         if (!isTransient(error)) this.#host.failed(error)
         this.#giveUp()
-        await sleepBy(this.#host.cluster.env.timers, RETRY_MS)
+        await sleepFor(this.#host.cluster.env.timers, RETRY_MS)
       }
     }
     this.#isRunning = false

@@ -3,6 +3,7 @@
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
+import { sleepFor } from '../env/retry.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { LogHost } from '../replicated-log/replicated-log.ts'
 
@@ -182,7 +183,7 @@ export class Housekeeping {
   }
 
   async #pause(ms: number): Promise<void> {
-    await new Promise<void>((resolve) => void this.#services.env.timers.after(ms, resolve))
+    await sleepFor(this.#services.env.timers, ms)
     if (this.#closed) throw new Error('the broker was closed')
   }
 

@@ -8,6 +8,7 @@ import { Controller } from '../controller/controller.ts'
 import { METADATA_LOG_DIRECTORY, METADATA_LOG_ID } from '../controller/metadata/metadata-image.ts'
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { APIS } from '../protocol/apis.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -115,7 +116,7 @@ class SteadyProducer {
   }
 
   sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#env.timers.after(ms, resolve))
+    return sleepFor(this.#env.timers, ms)
   }
 
   async #connect(): Promise<RawClient> {

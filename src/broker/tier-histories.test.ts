@@ -7,6 +7,7 @@ import { test } from 'node:test'
 import { asLogId, asOffset, type Offset } from '../base/brand.ts'
 import { resolveTopicConfigs } from '../base/config/resolve.ts'
 import { Metrics } from '../base/metrics/registry.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Prng } from '../env/sim/prng.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { FakeLogger } from '../env/testing/fake-logger.ts'
@@ -182,7 +183,7 @@ class World {
     if (!this.#isCalm && this.#random.chance(0.15)) this.#disturb()
     if (this.#isCalm || this.#random.chance(0.5)) return
     const ms = this.#random.below(3000)
-    await new Promise<void>((resolve) => void this.#time.timers.after(ms, resolve))
+    await sleepFor(this.#time.timers, ms)
   }
 
   async #planned(): Promise<Planned | undefined> {

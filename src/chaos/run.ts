@@ -3,6 +3,7 @@
 
 import { Failure } from '../base/failure.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
+import { raceTimeout } from '../env/retry.ts'
 import { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
 import { over } from './processes/over.ts'
@@ -24,6 +25,7 @@ import { Operator } from './scaling/operator.ts'
 import { NotRecovered, Stage, type StageParts } from './stage.ts'
 import { Stopped, Stopping } from './stopping.ts'
 import { kafkaAddresses } from './subject.ts'
+import { realTime } from './processes/process.ts'
 import { Tail } from './tail.ts'
 
 /** After everything was mended, for what clients still wait for. */
@@ -204,17 +206,9 @@ export class ChaosRun {
       await last.mend()
       await last.whole()
     }
-    if (parts.load !== undefined) await within(SETTLE_MS_MAX, parts.load.stop())
+    if (parts.load !== undefined) await raceTimeout(realTime.timers, parts.load.stop(), SETTLE_MS_MAX)
     return end
   }
-}
-
-/** Waits for the work, but no longer than that. */
-async function within(ms: number, work: Promise<void>): Promise<void> {
-  const over = Promise.withResolvers<void>()
-  const timer = setTimeout(over.resolve, ms)
-  await Promise.race([work, over.promise])
-  clearTimeout(timer)
 }
 
 function endOf(error: unknown): ChaosEnd {

@@ -249,9 +249,12 @@ export class Stage {
         return this.ids.filter((id) => !broken.includes(id))
       },
       timeoutMs: WHOLE_MS_MAX,
-      rest: (ms) => stopping.sleep(ms),
+      signal: stopping.signal,
     })
-    if (missing.length > 0) throw new NotRecovered(this.#whatIsWrong(missing))
+    if (missing.length > 0) {
+      stopping.check()
+      throw new NotRecovered(this.#whatIsWrong(missing))
+    }
     const back = journal.breaks.filter((one) => one.toMs !== undefined && !one.isOver)
     for (const one of back) {
       one.isOver = true

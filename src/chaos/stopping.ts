@@ -1,9 +1,14 @@
 // The end that a person asks for: whatever the run waits for then fails with Stopped, so that it goes on to cleaning up.
 
+import { sleepFor } from '../env/retry.ts'
+import { realTime } from './processes/process.ts'
+
 export class Stopped extends Error {}
 
 export class Stopping {
   readonly #waiting = new Set<(error: Stopped) => void>()
+  readonly #stop = new AbortController()
+  readonly signal: AbortSignal = this.#stop.signal
   #reason: string | undefined
 
   /** A sentence; undefined: nobody asked. */
@@ -13,6 +18,7 @@ export class Stopping {
 
   ask(reason: string): void {
     this.#reason ??= reason
+    this.#stop.abort()
     for (const fail of this.#waiting) fail(new Stopped(this.#reason))
   }
 
@@ -32,14 +38,7 @@ export class Stopping {
   }
 
   async sleep(ms: number): Promise<void> {
-    let timer: NodeJS.Timeout | undefined
-    const slept = new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, ms)
-    })
-    try {
-      await this.before(slept)
-    } finally {
-      clearTimeout(timer)
-    }
+    await sleepFor(realTime.timers, Math.max(0, ms), this.signal)
+    this.check()
   }
 }

@@ -3,10 +3,11 @@
 
 import type { Brand } from '../base/brand.ts'
 import type { NetAddress } from '../env/network.ts'
+import { raceTimeout } from '../env/retry.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import type { ResponseOf } from '../protocol/message.ts'
 import { Incarnations } from './incarnations.ts'
-import { unlessSlow, type ClientEnv } from './client-env.ts'
+import type { ClientEnv } from './client-env.ts'
 import { ClientError, RequestError, throwIfError } from './client-error.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS, format, type ConnectionOptions } from './connection.ts'
 
@@ -163,7 +164,7 @@ export class Cluster {
       tried.add(format(address))
       const opening = this.connectionTo(address)
       try {
-        const connection = await unlessSlow(this.env.timers, opening, SILENT_MS)
+        const connection = await raceTimeout(this.env.timers, opening, SILENT_MS)
         if (connection !== undefined && connection.silentMs < SILENT_MS) return connection
         silent.push(opening)
         // It may fail when nobody waits for it any more.
@@ -286,7 +287,7 @@ export class Cluster {
       asked.push(ask(connection))
       // A second copy of a large response would only slow down the first.
       do {
-        const first = await unlessSlow(this.env.timers, Promise.race(asked), SILENT_MS)
+        const first = await raceTimeout(this.env.timers, Promise.race(asked), SILENT_MS)
         if (first !== undefined) return first
       } while (connection.isReceiving && connection.silentMs < SILENT_MS)
     }

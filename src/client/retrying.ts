@@ -1,7 +1,7 @@
-// Trying again what failed for a passing reason, within a time.
+// The client's retry policy: which errors of a Kafka request are retried, and how soon.
 
+import { narrowJitter, retry, RetryLoop } from '../env/retry.ts'
 import type { ErrorName } from '../protocol/error-codes.ts'
-import { Backoff } from './client-env.ts'
 import { isTransient, KafkaError, RequestError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'
 
@@ -14,37 +14,30 @@ export interface RetryLimits {
   readonly final?: ErrorName
   /** The pause after the first failure; each further one is twice as long. Default: 50 ms. */
   readonly firstBackoffMs?: number
-  /** Asked after each pause; true ends the retries with the last failure. */
-  readonly isCancelled?: () => boolean
+  /** Ends the retries with the last failure. */
+  readonly signal?: AbortSignal
 }
 
 /**
  * Calls `attempt` until it succeeds, fails for good, or the time is over; then throws the last failure. An attempt that completes a part of
  * the work for good calls `progressed`, which starts the time again.
  */
-export async function retrying<T>(
+export function retrying<T>(
   cluster: Cluster,
   limits: RetryLimits,
   attempt: (progressed: () => void) => Promise<T>,
 ): Promise<T> {
   const { env } = cluster
-  let sinceMs = env.clock.monotonicMs()
-  const progressed = (): void => void (sinceMs = env.clock.monotonicMs())
-  const backoff = new Backoff(env, { firstMs: limits.firstBackoffMs ?? 50, maxMs: 1000 })
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      return await attempt(progressed)
-    } catch (error) {
-      const done = error instanceof RequestError && error.mayBeDone && limits.repeatable === false
-      const final = error instanceof KafkaError && error.error === limits.final
-      if (done || final || !isTransient(error)) throw error
-      // However long the first attempt worked, a passing failure at its end is retried.
-      if (isFirst && !isSilence(error)) progressed()
-      if (env.clock.monotonicMs() - sinceMs >= limits.timeoutMs) throw error
-      await backoff.wait()
-      if (limits.isCancelled?.() === true) throw error
-    }
+  const delay = { firstMs: limits.firstBackoffMs ?? 50, maxMs: 1000, jitter: narrowJitter(env.random) }
+  const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
+    const done = error instanceof RequestError && error.mayBeDone && limits.repeatable === false
+    const final = error instanceof KafkaError && error.error === limits.final
+    if (done || final || !isTransient(error)) return false
+    // However long the first attempt worked, a transient failure at its end is retried.
+    if (loop.attempt === 1 && !isSilence(error)) loop.deadline.restart()
+    return true
   }
+  return retry(env, { ...limits, delay, isRetriable }, ({ deadline }) => attempt(() => deadline.restart()))
 }
 
 /** Whether the attempt may have spent its time waiting in vain. */

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { produce } from '../protocol/messages/produce.ts'
 import { buildBatch } from '../records/build.ts'
-import { sleepBy } from './client-env.ts'
 import { KafkaError } from './client-error.ts'
 import { Cluster } from './cluster.ts'
 import { retrying } from './retrying.ts'
@@ -74,7 +74,7 @@ test('retries go on after a long first attempt and while there is progress, and 
   let attempts = 0
   const failing = retrying(cluster, { timeoutMs: TIMEOUT_MS }, async (progressed) => {
     attempts += 1
-    await sleepBy(cluster.env.timers, 2 * TIMEOUT_MS)
+    await sleepFor(cluster.env.timers, 2 * TIMEOUT_MS)
     if (attempts > 1 && attempts < 5) progressed()
     throw new KafkaError(ErrorCode.NOT_LEADER_OR_FOLLOWER, 'test')
   })

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { sleepFor } from './retry.ts'
 import { NodeTimers } from './node/node-clock.ts'
 import { TurnQueue } from './turn-queue.ts'
 
@@ -18,7 +19,7 @@ test('all is done, in order, a few in each turn, and some at a time', async () =
     begun.push(i)
     underWay++
     assert.ok(underWay <= 8 && ++begunInTurn <= 5)
-    if (i % 3 > 0) await new Promise<void>((resolve) => void timers.after(i % 4, resolve))
+    if (i % 3 > 0) await sleepFor(timers, i % 4)
     underWay--
     if (i === 50) throw new Error('the fiftieth')
     return i

@@ -4,9 +4,9 @@ import { Condition } from '../backup/waiting.ts'
 import { Level } from '../base/format-level.ts'
 import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
 import { allCommitted, type CommittedOfGroup } from '../client/admin/all-offsets.ts'
-import { unlessSlow } from '../client/client-env.ts'
 import { isTransient } from '../client/client-error.ts'
 import { QuietLog } from '../env/quiet-log.ts'
+import { raceTimeout } from '../env/retry.ts'
 import { ConfirmedOffsets } from './copy/confirmed-offsets.ts'
 import { OffsetCopier, unreadableReason } from './copy/offset-copier.ts'
 import { RecordCopier } from './copy/record-copier.ts'
@@ -135,7 +135,7 @@ export class LinkRun {
       const released = Promise.all([this.writer.report(0), isDraining || this.#storeProblems(0)]).catch(
         (error: unknown) => this.#warn('release its topics', error),
       )
-      await unlessSlow(this.#options.source.env.timers, released, RELEASE_MS)
+      await raceTimeout(this.#options.source.env.timers, released, RELEASE_MS)
     }
   }
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import type { Env } from '../env/env.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { type CheckedStore, PROBE_FOLDER } from './checked-store.ts'
 import { failsAs, testBytes } from './contract/object-store-contract.ts'
@@ -95,7 +96,7 @@ test('reading is checked with read-only credentials, and a damaged object does n
 
 test("a cluster's own uploads are aborted when the store's clock says that they are a day old", () =>
   withWorld(async ({ s3, store, env, simulation }) => {
-    const pass = (ms: number) => new Promise<void>((resolve) => void env.timers.after(ms, resolve))
+    const pass = (ms: number) => sleepFor(env.timers, ms)
     const { uploads } = s3.server
     const begin = (key: string): void => {
       const begunMs = s3.server.options.nowMs()
@@ -116,7 +117,7 @@ test("a cluster's own uploads are aborted when the store's clock says that they 
 
 test('a node logs once that the check failed, and again when it passes', () =>
   withWorld(async ({ s3, store, env }) => {
-    const pass = (ms: number) => new Promise<void>((resolve) => void env.timers.after(ms, resolve))
+    const pass = (ms: number) => sleepFor(env.timers, ms)
     const lines: string[] = []
     const write = (message: string): void => void lines.push(message)
     const log = { ...env.log, info: write, error: write }

@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
 import type { Env } from '../env/env.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { failsAs } from './contract/object-store-contract.ts'
 import { objectBody } from './object-body.ts'
@@ -111,7 +112,7 @@ test('keys in a file are read again when the store refuses the old ones', async 
       const keys = { accessKeyId: 'renewed', secretAccessKey: 'secret' }
       s3.server.options = { ...s3.server.options, keys }
       await write('renewed')
-      await new Promise<void>((resolve) => void env.timers.after(6_000, resolve))
+      await sleepFor(env.timers, 6_000)
       await store.list('')
     })(),
   )
@@ -144,7 +145,7 @@ test('an address that hands out keys is asked again before they expire', async (
     )
   })
   const url = 'http://cloud/latest/meta-data/iam/security-credentials/'
-  const later = (minutes: number) => new Promise<void>((resolve) => void env.timers.after(minutes * 60_000, resolve))
+  const later = (minutes: number) => sleepFor(env.timers, minutes * 60_000)
   await simulation.settle(
     (async () => {
       const store = await opened({ ...S3, 'chronik.s3.credentials.url': url }, env)

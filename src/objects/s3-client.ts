@@ -3,6 +3,7 @@
 import type { Env } from '../env/env.ts'
 import { NetError } from '../env/network.ts'
 import type { OutgoingAnswer, OutgoingBody, OutgoingRequest } from '../env/outgoing-http.ts'
+import { backoffMs, Deadline, sleepFor, wideJitter } from '../env/retry.ts'
 import { readTime } from './iso-time.ts'
 import type { ByteRange } from './object-store.ts'
 import { refusalOf, refusalOfDefect, refusalOfNetwork, type S3Refusal } from './s3-errors.ts'
@@ -101,16 +102,14 @@ export class S3Client {
 
   /** As `send`, but refusals are told. */
   async trySend(request: S3Request): Promise<OutgoingAnswer | S3Refusal> {
-    const { clock } = this.#env
-    const endMs = clock.monotonicMs() + PATIENCE_MS
+    const deadline = new Deadline(this.#env.clock, PATIENCE_MS)
     for (let tries = 1; ; tries++) {
       const keys = await this.#keys.current()
       const outcome = await this.#sendOnce(request, keys)
       if ('status' in outcome || request.isTriedOnce === true || tries === TRIES_MAX) return outcome
       const waitMs = await this.#waitMs(outcome, keys, tries)
-      const isLate = tries >= TRIES_MIN && clock.monotonicMs() + (waitMs ?? 0) > endMs
-      if (waitMs === undefined || isLate) return outcome
-      await new Promise<void>((resolve) => void this.#env.timers.after(waitMs, resolve))
+      if (waitMs === undefined || (tries >= TRIES_MIN && waitMs >= deadline.leftMs)) return outcome
+      await sleepFor(this.#env.timers, waitMs)
     }
   }
 
@@ -189,8 +188,7 @@ export class S3Client {
       return 0
     }
     if (retry === 'never') return undefined
-    const mostMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS[retry] * 2 ** (tries - 1))
-    // Whoever was refused at the same moment comes back at another.
-    return Math.max(afterMs ?? 0, mostMs * (0.5 + this.#env.random.float() / 2))
+    const backoff = { firstMs: BACKOFF_MS[retry], maxMs: BACKOFF_MS_MAX, jitter: wideJitter(this.#env.random) }
+    return Math.max(afterMs ?? 0, backoffMs(backoff, tries))
   }
 }

@@ -7,6 +7,7 @@ import { test } from 'node:test'
 import { NodeClock, NodeRandom, NodeTimers } from '../env/node/node-clock.ts'
 import { NodeOutgoingHttp } from '../env/node/node-outgoing-http.ts'
 import { TestAuthority } from '../env/node/testing/certificates.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import type { TlsIdentity } from '../env/tls.ts'
 import { CONTRACT_PAGE_OBJECTS, failsAs, objectStoreContract, testBytes } from './contract/object-store-contract.ts'
@@ -180,7 +181,7 @@ test('a store that is down, full or closed is told of, and no part of an upload 
 test('lists that lag tell what was there', () =>
   eachSeed(1, async ({ s3, store, simulation }) => {
     const env = simulation.host('other').boot()
-    const later = (ms: number) => new Promise<void>((resolve) => void env.timers.after(ms, resolve))
+    const later = (ms: number) => sleepFor(env.timers, ms)
     const names = async () => (await store.list('')).objects.map(({ name }) => name)
     s3.faults.listLagMs = 10_000
     await store.put('a', objectBody(new Uint8Array(1)))

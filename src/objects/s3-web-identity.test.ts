@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../base/config/resolve.ts'
 import { validateBrokerConfigs } from '../base/config/validate.ts'
 import type { OutgoingRequest } from '../env/outgoing-http.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Simulation } from '../env/sim/simulation.ts'
 import { failsAs } from './contract/object-store-contract.ts'
 import { isoTimeOf } from './iso-time.ts'
@@ -50,7 +51,7 @@ test('a role is assumed with the current token, before its credentials expire', 
     )
     return { status, headers: {}, body: Buffer.from(text) }
   })
-  const pass = (minutes: number) => new Promise<void>((resolve) => void env.timers.after(minutes * 60_000, resolve))
+  const pass = (minutes: number) => sleepFor(env.timers, minutes * 60_000)
   const writeToken = async (token: string): Promise<void> => {
     const file = await env.disk.open('/new', 'create')
     await file.write([Buffer.from(`${token}\n`)], 0)

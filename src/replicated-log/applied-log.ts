@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.ts'
 import { asOffset, type LeaderEpoch, type Offset } from '../base/brand.ts'
 import type { Host, Timers } from '../env/env.ts'
+import { sleepFor } from '../env/retry.ts'
 import { StoreError } from '../storage/store.ts'
 import { AppliedSnapshots, type SnapshotInterval } from './applied-snapshots.ts'
 import type { AppendRejection, CommitOutcome, ReplicatedLog } from './replicated-log.ts'
@@ -324,7 +325,7 @@ export class AppliedLog<Entry> {
         return undefined
       }
       if (error instanceof StoreError && error.code === 'corrupt' && !this.log.isSoleVoter) {
-        await new Promise<void>((resolve) => this.#timers.after(DAMAGE_RETRY_MS, resolve))
+        await sleepFor(this.#timers, DAMAGE_RETRY_MS)
         // The leader's snapshot may have come: damage below its log start is healed by nothing else.
         this.#looked = false
         return undefined

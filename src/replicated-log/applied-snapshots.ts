@@ -6,6 +6,7 @@
 
 import { asOffset, type Offset } from '../base/brand.ts'
 import type { Timers } from '../env/env.ts'
+import { sleepFor } from '../env/retry.ts'
 import type { Snapshot } from '../storage/store.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 
@@ -95,7 +96,7 @@ export class AppliedSnapshots {
       // The log start stays where it is.
       if (this.#closed) return new Promise<void>(() => {})
       if (await this.#take()) continue
-      await new Promise<void>((resolve) => timers.after(RETRY_MS, resolve))
+      await sleepFor(timers, RETRY_MS)
     }
   }
 

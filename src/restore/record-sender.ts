@@ -1,12 +1,12 @@
 // Sends copied batches to the leaders of their partitions, for a restore or a link. Each node gets a few requests at a time, each for many
 // partitions, and a partition has one write in flight.
 
-import { sleepBy } from '../client/client-env.ts'
 import { isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'
 import { watchLeaders } from '../client/leader-watch.ts'
 import type { TopicPartition } from '../client/partition-offsets.ts'
+import { sleepFor } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { CutBatches } from './batch-cut.ts'
 
@@ -164,7 +164,7 @@ export class RecordSender<P extends Sendable, Result> {
     })
     this.#pumpSoon()
     if (failed.length > 0) {
-      await sleepBy(cluster.env.timers, RETRY_MS)
+      await sleepFor(cluster.env.timers, RETRY_MS)
       await this.#refresh([...new Set(failed.map(([{ topic }]) => topic))])
     }
     for (const [partition] of failed) this.#goOn(partition)
@@ -192,7 +192,7 @@ export class RecordSender<P extends Sendable, Result> {
     if (this.#isLooking) return
     this.#isLooking = true
     void this.#refresh(topics)
-      .then(() => sleepBy(this.#host.cluster.env.timers, RETRY_MS))
+      .then(() => sleepFor(this.#host.cluster.env.timers, RETRY_MS))
       .then(() => {
         this.#isLooking = false
         this.#pumpSoon()

@@ -4,6 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { CallError } from '../peers/rpc.ts'
 import { Limiter } from '../env/limiter.ts'
+import { Deadline, sleepFor, raceTimeout } from '../env/retry.ts'
 import type { ReplicatedLog } from '../replicated-log/replicated-log.ts'
 import { schemaFormats } from '../schemas/formats.ts'
 import type { SchemaFormats } from '../schemas/schema.ts'
@@ -70,11 +71,11 @@ export class SchemaRegistry {
     const command = given as unknown as RegistryCommand
     const { env, authorizer } = this.#options
     new RegistryAccess(authorizer, requester).check(command)
-    const deadlineMs = env.clock.monotonicMs() + COMMAND_TIMEOUT_MS
+    const deadline = new Deadline(env.clock, COMMAND_TIMEOUT_MS)
     // The failure of an attempt that may have taken effect. No later refusal may claim that nothing was changed.
     let unknown: RegistryError | undefined
     for (;;) {
-      const timeoutMs = Math.ceil(deadlineMs - env.clock.monotonicMs())
+      const timeoutMs = Math.ceil(deadline.leftMs)
       if (timeoutMs <= 0 || this.#isClosed) throw unknown ?? noLeader()
       const reply = await this.#inTime(timeoutMs, this.#attempt({ command, asker: requester, timeoutMs }))
       if (reply.kind === 'result') {
@@ -89,7 +90,7 @@ export class SchemaRegistry {
         if (isRegistryChange(command) && !isRepeatable) throw error
         if (isRegistryChange(command)) unknown = error
       }
-      await new Promise<void>((resolve) => env.timers.after(RETRY_MS, resolve))
+      await sleepFor(env.timers, RETRY_MS)
     }
   }
 
@@ -146,14 +147,10 @@ export class SchemaRegistry {
     }
   }
 
-  #inTime(timeoutMs: number, reply: Promise<RegistryReply>): Promise<RegistryReply> {
-    return new Promise((resolve, reject) => {
-      const message = 'The request timed out, so a change may or may not have been made.'
-      const timer = this.#options.env.timers.after(timeoutMs, () =>
-        resolve({ kind: 'error', code: RegistryErrorCode.timeout, message }),
-      )
-      void reply.then(resolve, reject).finally(() => timer.cancel())
-    })
+  async #inTime(timeoutMs: number, reply: Promise<RegistryReply>): Promise<RegistryReply> {
+    const message = 'The request timed out, so a change may or may not have been made.'
+    const inTime = await raceTimeout(this.#options.env.timers, reply, timeoutMs)
+    return inTime ?? { kind: 'error', code: RegistryErrorCode.timeout, message }
   }
 }
 

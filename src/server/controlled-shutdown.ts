@@ -2,7 +2,8 @@
 // take over what it leads. So whoever stops nodes, one or several, needs to know nothing of the cluster.
 
 import type { NodeId } from '../base/brand.ts'
-import type { Clock, Logger, Timer, Timers } from '../env/env.ts'
+import type { Clock, Logger, Timers } from '../env/env.ts'
+import { sleepFor } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { MultiRaft } from '../replication/multiraft.ts'
 import type { Closing } from './closing.ts'
@@ -39,11 +40,9 @@ interface Look {
 
 export class ControlledShutdown {
   readonly #options: LeavingOptions
-  readonly #closed = Promise.withResolvers<void>()
-  #isClosed = false
+  readonly #closing = new AbortController()
   #running: Promise<void> | undefined
   #onWaiting: (waitsFor: string) => void = () => {}
-  #timer: Timer | undefined
   #said: { readonly waitsFor: string; readonly atMs: number } | undefined
 
   private constructor(options: LeavingOptions) {
@@ -77,7 +76,7 @@ export class ControlledShutdown {
       await node.cluster.stopOrder.exchange()
       const sinceMs = this.#nowMs
       const look = await this.#look()
-      if (this.#isClosed) return
+      if (this.#closing.signal.aborted) return
       const nowMs = this.#nowMs
       const seenMs = spareMs === undefined ? 0 : spareMs + Math.min(nowMs - lookedMs, SEEN_MS_MAX)
       lookedMs = nowMs
@@ -105,14 +104,12 @@ export class ControlledShutdown {
       const isWaiting = nowMs - (untilMs - waitMs) >= SILENT_MS
       if (isWaiting && look.waitsFor !== '') this.#say(look.waitsFor, untilMs)
       const pauseMs = Math.max(LOOK_MS, (nowMs - sinceMs) / LOOKING_SHARE)
-      await this.#pause(Math.min(pauseMs, untilMs - nowMs))
+      await sleepFor(env.timers, Math.min(pauseMs, untilMs - nowMs), this.#closing.signal)
     }
   }
 
   close(): void {
-    this.#isClosed = true
-    this.#timer?.cancel()
-    this.#closed.resolve()
+    this.#closing.abort()
   }
 
   async #look(): Promise<Look> {
@@ -195,14 +192,6 @@ export class ControlledShutdown {
 
   get #nowMs(): number {
     return this.#options.env.clock.monotonicMs()
-  }
-
-  /** Ends early once this is closed. */
-  #pause(ms: number): Promise<void> {
-    const over = new Promise<void>((resolve) => {
-      this.#timer = this.#options.env.timers.after(ms, resolve)
-    })
-    return Promise.race([over, this.#closed.promise])
   }
 }
 

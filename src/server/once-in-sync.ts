@@ -3,7 +3,8 @@
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { LogId } from '../base/brand.ts'
-import type { Clock, Timer, Timers } from '../env/env.ts'
+import type { Clock, Timers } from '../env/env.ts'
+import { RetryLoop } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
 import type { Closing } from './closing.ts'
 import { type HeldBy, heldReplicas, type HeldReplica } from './held-replicas.ts'
@@ -33,8 +34,7 @@ export class OnceInSync {
   readonly #leaderlessSinceMs = new Map<LogId, number>()
   #reached = false
   #missing: readonly HeldReplica[] = []
-  #timer: Timer | undefined
-  #closed = false
+  readonly #closing = new AbortController()
 
   private constructor(options: OnceInSyncOptions) {
     this.#options = options
@@ -58,29 +58,28 @@ export class OnceInSync {
   }
 
   close(): void {
-    this.#closed = true
-    this.#timer?.cancel()
+    this.#closing.abort()
   }
 
   async #run(): Promise<void> {
     for await (const { id } of this.#each(heldReplicas(this.#options))) this.#held.add(id)
+    const loop = new RetryLoop(this.#options.env, { delay: LOOK_MS, signal: this.#closing.signal })
     for (let inSync = 0; ;) {
       this.#missing = await this.#missingAmong(heldReplicas(this.#options))
       inSync = this.#missing.length === 0 ? inSync + 1 : 0
-      if (inSync === SURE_LOOKS || this.#closed) break
-      await this.#pause()
+      if (inSync === SURE_LOOKS || !(await loop.again())) break
       for (let look = 1; look < LOOKS_PER_ROUND && this.#missing.length > 0; look++) {
         this.#missing = await this.#missingAmong(this.#missing)
-        await this.#pause()
+        if (!(await loop.again())) return
       }
     }
-    this.#reached = !this.#closed
+    this.#reached = !this.#closing.signal.aborted
   }
 
   async #missingAmong(replicas: Iterable<HeldReplica>): Promise<readonly HeldReplica[]> {
     const missing: HeldReplica[] = []
     for await (const replica of this.#each(replicas)) {
-      if (this.#closed) break
+      if (this.#closing.signal.aborted) break
       if (this.#held.has(replica.id) && !this.#isInSync(replica)) missing.push(replica)
     }
     return missing
@@ -101,12 +100,5 @@ export class OnceInSync {
     const sinceMs = this.#leaderlessSinceMs.get(id) ?? nowMs
     this.#leaderlessSinceMs.set(id, sinceMs)
     return nowMs - sinceMs >= LEADERLESS_MS_MAX
-  }
-
-  /** Never ends once this is closed. */
-  #pause(): Promise<void> {
-    return new Promise((resolve) => {
-      if (!this.#closed) this.#timer = this.#options.env.timers.after(LOOK_MS, resolve)
-    })
   }
 }

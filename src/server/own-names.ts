@@ -4,6 +4,7 @@
 import { hostPort, isAddress } from '../base/hosts.ts'
 import type { Env } from '../env/env.ts'
 import { type NetAddress, NetError, type Network } from '../env/network.ts'
+import { retry, RetryLoop } from '../env/retry.ts'
 
 type World = Pick<Env, 'clock' | 'timers' | 'log'>
 
@@ -22,31 +23,28 @@ function reasonToWait(error: unknown, { host }: NetAddress): string | undefined 
 
 /** Tries to listen until the name leads here, for a minute; then it fails as `listen` does. `onWaiting` is told what the node waits for. */
 export async function onceNamed<T>(
-  { clock, timers, log }: World,
+  env: World,
   address: NetAddress,
   listen: () => Promise<T>,
   onWaiting: (reason: string) => void = () => {},
 ): Promise<T> {
-  const sinceMs = clock.monotonicMs()
-  for (let said: string | undefined; ;) {
-    try {
-      const listening = await listen()
-      if (said !== undefined) onWaiting('it starts')
-      return listening
-    } catch (error) {
-      const reason = reasonToWait(error, address)
-      if (reason === undefined || clock.monotonicMs() - sinceMs >= WAIT_MS_MAX) throw error
-      if (reason !== said) {
-        log.warn('the node cannot open its port until its host name resolves to this machine; retrying', {
-          address: hostPort(address),
-          reason,
-        })
-        onWaiting(reason)
-        said = reason
-      }
+  let said: string | undefined
+  const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
+    const reason = reasonToWait(error, address)
+    if (reason === undefined || loop.isExhausted) return false
+    if (reason !== said) {
+      env.log.warn('the node cannot open its port until its host name resolves to this machine; retrying', {
+        address: hostPort(address),
+        reason,
+      })
+      onWaiting(reason)
+      said = reason
     }
-    await new Promise<void>((resolve) => void timers.after(RETRY_MS, resolve))
+    return true
   }
+  const listening = await retry(env, { delay: RETRY_MS, timeoutMs: WAIT_MS_MAX, isRetriable }, listen)
+  if (said !== undefined) onWaiting('it starts')
+  return listening
 }
 
 /** The network of a member, whose ports are opened so; that of a node by itself, where a name is more likely mistyped, as it is. */

@@ -7,6 +7,7 @@ import type { CommandResult } from '../controller/commands.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import type { Env } from '../env/env.ts'
 import type { NetAddress } from '../env/network.ts'
+import { sleepFor } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { SecurityProtocol } from '../security/security-protocol.ts'
 import type { UnlessRemoved } from './members/removal-watch.ts'
@@ -101,6 +102,6 @@ export async function untilDone(why: string, env: Env, command: () => Promise<Co
       throw new Error(`a controller ${why} refused: ${errorMessage ?? errorCode}`)
     }
     env.log.warn(`the node is waiting for a controller ${why}`, { answer: errorMessage })
-    await new Promise<void>((resolve) => env.timers.after(REGISTER_RETRY_MS, resolve))
+    await sleepFor(env.timers, REGISTER_RETRY_MS)
   }
 }

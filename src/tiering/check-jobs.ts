@@ -2,8 +2,8 @@
 // latency, but a request must be answered within seconds. So the response to a step that is still running has no findings, and a cursor
 // with which the next request waits for the same step.
 
-import { unlessSlow } from '../client/client-env.ts'
 import type { Env } from '../env/env.ts'
+import { raceTimeout } from '../env/retry.ts'
 
 /** Steps whose caller may have gone. */
 const JOBS_MAX = 16
@@ -30,7 +30,7 @@ export class CheckJobs<Page> {
     const after = CURSOR.exec(cursor ?? '')?.[2] ?? cursor
     const job = this.#jobs.get(cursor ?? '') ?? step(after).then((page) => ({ page }))
     this.#jobs.delete(cursor ?? '')
-    const done = await unlessSlow(this.#env.timers, job, withinMs)
+    const done = await raceTimeout(this.#env.timers, job, withinMs)
     if (done !== undefined) return done
     const next = `!${Buffer.from(this.#env.random.bytes(8)).toString('hex')}:${after ?? ''}`
     this.#jobs.set(next, job)

@@ -2,6 +2,7 @@
 // first one that works ends it.
 
 import type { Clock, Random } from '../env/env.ts'
+import { backoffMs, wideJitter } from '../env/retry.ts'
 import type { TierPace } from './tier-pace.ts'
 
 const PAUSE_MS_MIN = 1000
@@ -12,8 +13,7 @@ export function pauseMs(
   { outageMs }: Pick<TierPace, 'outageMs'>,
   random: Pick<Random, 'float'>,
 ): number {
-  const longest = Math.min(outageMs, PAUSE_MS_MIN * 2 ** Math.min(failures - 1, 10))
-  return longest * (0.5 + random.float() / 2)
+  return backoffMs({ firstMs: PAUSE_MS_MIN, maxMs: outageMs, jitter: wideJitter(random) }, failures)
 }
 
 export class StoreOutage {

@@ -1,8 +1,8 @@
 // What operators ask of tiered storage: `chronik tier check` and `chronik tier claim`.
 
 import type { LogId } from '../base/brand.ts'
-import { sleepBy } from '../client/client-env.ts'
 import type { Env } from '../env/env.ts'
+import { Deadline, retry } from '../env/retry.ts'
 import { type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
 import { CheckJobs } from './check-jobs.ts'
 import type { TierMetadata } from './clean/clean-metadata.ts'
@@ -56,30 +56,18 @@ export class TierAdmin {
 
   /** Some partitions, after `after`; perhaps none yet. `remove`: their orphans are deleted. Fails with ObjectStoreError. */
   async check(remove: boolean, after?: string): Promise<TierCheckPage> {
-    const { clock } = this.#options.env
-    const untilMs = clock.monotonicMs() + RESPONSE_MS
+    const deadline = new Deadline(this.#options.env.clock, RESPONSE_MS)
     const fence = await this.#retrying(RESPONSE_MS, () => this.#options.fence.check())
-    const leftMs = Math.max(0, untilMs - clock.monotonicMs())
-    const outcome = await this.#jobs.wait(after, leftMs, (from) =>
+    const outcome = await this.#jobs.wait(after, deadline.leftMs, (from) =>
       this.#retrying(WAIT_MS_MAX, () => this.#step(remove, from)),
     )
     if ('page' in outcome) return { ...outcome.page, fence }
     return { objects: [], count: 0, bytes: 0, damaged: [], next: outcome.cursor, fence }
   }
 
-  /** Waits out what passes. */
-  async #retrying<T>(withinMs: number, attempt: () => Promise<T>): Promise<T> {
-    const { clock, timers } = this.#options.env
-    const untilMs = clock.monotonicMs() + withinMs
-    for (;;) {
-      try {
-        return await attempt()
-      } catch (error) {
-        const mayPass = error instanceof ObjectStoreError && error.code === 'unavailable'
-        if (!mayPass || clock.monotonicMs() >= untilMs) throw error
-      }
-      await sleepBy(timers, RETRY_MS)
-    }
+  #retrying<T>(timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
+    const isRetriable = (error: unknown): boolean => error instanceof ObjectStoreError && error.code === 'unavailable'
+    return retry(this.#options.env, { delay: RETRY_MS, timeoutMs, isRetriable }, attempt)
   }
 
   async #step(remove: boolean, after: string | undefined): Promise<Findings> {

@@ -1,7 +1,6 @@
 // Turns the key and value of a produce request into bytes: as given, in a primitive format, or with a schema of the registry.
 
 import { encodePrimitive } from '../../base/primitive-formats.ts'
-import { unlessSlow } from '../../client/client-env.ts'
 import { SCHEMAS_TOPIC } from '../../controller/internal-topics.ts'
 import type { RecordHeader } from '../../records/record-cursor.ts'
 import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
@@ -13,6 +12,7 @@ import { RECORD_PARTS } from '../../schemas/records/primitives.ts'
 import type { SchemaSource } from '../../schemas/schema.ts'
 import type { Requester } from '../../security/authorizer.ts'
 import { ApiError } from '../errors.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import type { Here } from './here.ts'
 import type { OperationInput } from './operation.ts'
 import type { recordOperations } from './operations/records.ts'
@@ -132,5 +132,5 @@ async function hasSubject(here: Here, requester: Requester | undefined, subject:
       throw error
     }
   }
-  return (await unlessSlow(timers, list(), WARNING_MS_MAX))?.includes(subject) === true
+  return (await raceTimeout(timers, list(), WARNING_MS_MAX))?.includes(subject) === true
 }

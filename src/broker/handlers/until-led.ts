@@ -5,6 +5,7 @@ import { VoterSet } from '../../base/voter-set.ts'
 import { membershipOf } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { Services } from '../services.ts'
+import { poll } from '../../env/retry.ts'
 import type { PartitionDescription } from './topic-description.ts'
 
 /** An election takes some 30 ms. Longer, and the client does better to go on with what has a leader. */
@@ -47,9 +48,5 @@ export function electionsOf(
 
 /** Resolves when they are over, or should be. */
 export async function untilOver({ env }: Pick<Services, 'env'>, over: () => boolean) {
-  const { clock, timers } = env
-  const giveUpMs = clock.monotonicMs() + ELECTION_MS_MAX
-  while (!over() && clock.monotonicMs() < giveUpMs) {
-    await new Promise<void>((resolve) => timers.after(LOOK_EVERY_MS, resolve))
-  }
+  await poll(env, { delay: LOOK_EVERY_MS, timeoutMs: ELECTION_MS_MAX }, over)
 }

@@ -15,6 +15,7 @@ import { readPlainToken, utf8 } from '../../security/sasl/plain.ts'
 import { countsStill, type ScramCredential, type ScramMechanism } from '../../security/sasl/scram-credential.ts'
 import { ScramServer } from '../../security/sasl/scram-server.ts'
 import type { TokenSecrets } from '../token-secrets.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { bearerStep } from './bearer-step.ts'
 import { decoyFor, type KnownUsers, type PasswordChecks } from './password-checks.ts'
 import { NO_TOKEN, type Proven, type Step } from './step.ts'
@@ -268,7 +269,7 @@ export class Login {
     failedLogins.record({ host: clientHost, listener, mechanism, user: this.#claimed, reason })
     const tookMs = env.clock.monotonicMs() - begunMs
     const delayMs = configs()['connection.failed.authentication.delay.ms'] - tookMs
-    await new Promise<void>((resolve) => env.timers.after(Math.max(0, delayMs), resolve))
+    await sleepFor(env.timers, Math.max(0, delayMs))
     onRefused()
   }
 }

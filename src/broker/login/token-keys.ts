@@ -8,6 +8,7 @@ import { DiskError } from '../../env/disk.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../../env/env.ts'
 import { NetError } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
+import { backoffMs, sleepFor } from '../../env/retry.ts'
 import { readSmallFile } from '../../env/small-file.ts'
 import { TokenVerifier } from './token-verifier.ts'
 
@@ -86,7 +87,7 @@ export class TokenKeys {
     const { clock, timers } = this.#env
     const pauseMs = this.#url.startsWith(FILE) ? FILE_PAUSE_MS : ADDRESS_PAUSE_MS
     const leftMs = (this.#readAtMs ?? -Infinity) + pauseMs - clock.monotonicMs()
-    if (leftMs > 0) await new Promise<void>((resolve) => timers.after(leftMs, resolve))
+    if (leftMs > 0) await sleepFor(timers, leftMs)
     return !this.#closed && (await this.#read()) ? this.#keys : undefined
   }
 
@@ -171,7 +172,7 @@ export class TokenKeys {
     const refreshMs = configs['sasl.oauthbearer.jwks.endpoint.refresh.ms']
     if (this.#failures === 0) return refreshMs
     const firstMs = configs['sasl.oauthbearer.jwks.endpoint.retry.backoff.ms']
-    const mostMs = configs['sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms']
-    return Math.min(firstMs * 2 ** (this.#failures - 1), mostMs, refreshMs)
+    const maxMs = Math.min(configs['sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms'], refreshMs)
+    return backoffMs({ firstMs, maxMs }, this.#failures)
   }
 }

@@ -6,7 +6,8 @@ import type { ClientEnv } from '../../client/client-env.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { metadata } from '../../protocol/messages/metadata.ts'
 import type { NetAddress } from '../../env/network.ts'
-import { sleep } from '../processes/process.ts'
+import { sleep, realTime } from '../processes/process.ts'
+import { poll, RetryLoop } from '../../env/retry.ts'
 import { nowMs } from './load.ts'
 
 export interface Seen {
@@ -92,36 +93,34 @@ export class Monitor {
   }
 
   /**
-   * Waits until nothing is missing for the nodes that count at that time, and returns what still is after so long. `rest` is how to wait
-   * in between.
+   * Waits until nothing is missing for the nodes that count at that time, and returns what still is after so long, or when
+   * `signal` is aborted.
    */
-  async whole(options: {
+  whole({
+    partitions,
+    nodes,
+    ...limits
+  }: {
     readonly partitions: readonly number[]
     readonly nodes: () => readonly number[]
     readonly timeoutMs: number
-    readonly rest?: (ms: number) => Promise<void>
+    readonly signal?: AbortSignal
   }): Promise<string[]> {
-    const { partitions, nodes, timeoutMs, rest = sleep } = options
-    const endMs = nowMs() + timeoutMs
-    for (;;) {
-      const missing = this.#missing(partitions, nodes())
-      if (missing.length === 0 || nowMs() > endMs) return missing
-      await rest(ASK_EVERY_MS)
-    }
+    const until = (missing: readonly string[]): boolean => missing.length === 0
+    return poll(realTime, { ...limits, delay: ASK_EVERY_MS, until }, () => this.#missing(partitions, nodes()))
   }
 
   /** The first change at or after `fromMs` for which `wanted` holds, now or once it comes. */
   async when(what: string, fromMs: number, timeoutMs: number, wanted: (seen: Seen) => boolean): Promise<Seen> {
-    const endMs = nowMs() + timeoutMs
+    const loop = new RetryLoop(realTime, { delay: ASK_EVERY_MS, timeoutMs })
     let next = 0
-    for (;;) {
+    do {
       for (; next < this.#log.length; next++) {
         const seen = this.#log[next]
         if (seen !== undefined && seen.atMs >= fromMs && wanted(seen)) return seen
       }
-      if (nowMs() > endMs) throw new Error(`waited ${timeoutMs} ms for: ${what}`)
-      await sleep(ASK_EVERY_MS)
-    }
+    } while (await loop.again())
+    throw new Error(`waited ${timeoutMs} ms for: ${what}`)
   }
 
   async close(): Promise<void> {

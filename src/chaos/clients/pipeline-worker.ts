@@ -1,7 +1,6 @@
 // One worker of the exactly-once pipeline. In each transaction it copies some input records to the output and commits the input's
 // offsets. It prints `ready`, then `committed` or `aborted` for each transaction, and ends with its standard input, or when it is fenced.
 
-import { sleepBy } from '../../client/client-env.ts'
 import { isTransient } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
@@ -11,6 +10,7 @@ import { TransactionalProducer } from '../../client/transactions/transactional-p
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { tokenOf } from '../history/tokens.ts'
 import type { OutputValue, WorkerArguments } from '../pipeline/worker-protocol.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { addressesOf } from './addresses.ts'
 
 const POLL_MS = 200
@@ -66,7 +66,7 @@ async function transact(records: readonly ConsumedRecord[], doomed: boolean): Pr
     }
     await producer.flush()
     await producer.sendOffsets(given.groupId, consumer.consumed(), consumer.committer)
-    await sleepBy(env.timers, OPEN_MS)
+    await sleepFor(env.timers, OPEN_MS)
     if (!doomed) {
       await settled(() => producer.commit())
       return true

@@ -22,6 +22,8 @@ import { NotRecovered, type Stage, type StageParts } from '../stage.ts'
 import { kafkaAddresses } from '../subject.ts'
 import type { LossFacts } from './forgone.ts'
 import { storeOf } from './store.ts'
+import { realTime } from '../processes/process.ts'
+import { Deadline } from '../../env/retry.ts'
 import { GroupReader } from './group-reader.ts'
 
 /** What was lost, and when it was back. Times are in milliseconds since 1970. */
@@ -89,10 +91,10 @@ export class Disaster {
     const http = [...parts.subject.http.values()].map(hostPort).join(',')
     const backup = this.#run('backup', ['--http', http])
     this.#backup = backup
-    const endMs = nowMs() + COPY_MS_MAX
+    const deadline = new Deadline(realTime.clock, COPY_MS_MAX)
     while ((await this.#upToMs()) === undefined) {
       await checkRunning(backup)
-      if (nowMs() > endMs) throw new Error('the first backup is not complete after a minute')
+      if (deadline.isExpired) throw new Error('the first backup is not complete after a minute')
       await parts.stopping.sleep(LOOK_MS * 10)
     }
   }

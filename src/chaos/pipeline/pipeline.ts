@@ -10,13 +10,13 @@ import { Coordinator } from '../../client/coordinator.ts'
 import { fetchCommitted } from '../../client/consumer/group-offsets.ts'
 import { findOffsets, type TopicPartition } from '../../client/partition-offsets.ts'
 import { addressesOf } from '../clients/addresses.ts'
-import { nowMs } from '../clients/load.ts'
 import type { WholePartition } from '../clients/whole-log.ts'
 import type { Anomaly } from '../history/anomaly.ts'
 import type { ChaosOptions } from '../options.ts'
-import { sleep } from '../processes/process.ts'
+import { sleep, realTime } from '../processes/process.ts'
 import type { LiveView, PipelineFigures } from '../report-data.ts'
 import type { Stopping } from '../stopping.ts'
+import { poll } from '../../env/retry.ts'
 import { checkOutput, type OutputRecord } from './check-output.ts'
 import { PipelineWorkers } from './workers.ts'
 
@@ -179,15 +179,10 @@ export class Pipeline {
   }
 
   async #until(otherwise: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-    const endMs = nowMs() + STALL_MS_MAX
-    while (!(await holds())) {
-      if (nowMs() > endMs) {
-        const said = this.#workers?.lastWords ?? ''
-        const last = said === '' ? '' : ` The last error of a worker was: ${said}`
-        throw new PipelineStalled(`After ${STALL_MS_MAX / 1000} s ${otherwise}.${last}`)
-      }
-      await sleep(LOOK_MS)
-    }
+    if (await poll(realTime, { delay: LOOK_MS, timeoutMs: STALL_MS_MAX }, holds)) return
+    const said = this.#workers?.lastWords ?? ''
+    const last = said === '' ? '' : ` The last error of a worker was: ${said}`
+    throw new PipelineStalled(`After ${STALL_MS_MAX / 1000} s ${otherwise}.${last}`)
   }
 }
 

@@ -3,6 +3,8 @@
 
 import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
+import { NodeClock, NodeTimers } from '../../env/node/node-clock.ts'
+import { poll, sleepFor, type RetryEnv } from '../../env/retry.ts'
 
 export interface Finished {
   readonly code: number | null
@@ -73,8 +75,10 @@ export function show(command: string, args: readonly string[]): string {
   return line.length > 400 ? `${line.slice(0, 400)}…` : line
 }
 
+export const realTime: RetryEnv = { clock: new NodeClock(), timers: new NodeTimers() }
+
 export function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms))
+  return sleepFor(realTime.timers, Math.max(0, ms))
 }
 
 /** Asks until the answer is not undefined; fails with what it waited for. */
@@ -83,13 +87,9 @@ export async function waitFor<T>(
   timeoutMs: number,
   ask: () => Promise<T | undefined> | T | undefined,
 ): Promise<T> {
-  const endMs = Date.now() + timeoutMs
-  for (;;) {
-    const answer = await ask()
-    if (answer !== undefined) return answer
-    if (Date.now() > endMs) throw new Error(`waited ${timeoutMs} ms for: ${what}`)
-    await sleep(50)
-  }
+  const answer = await poll(realTime, { delay: 50, timeoutMs, until: (one) => one !== undefined }, () => ask())
+  if (answer === undefined) throw new Error(`waited ${timeoutMs} ms for: ${what}`)
+  return answer
 }
 
 /** Resolves when the process is gone, whatever ended it. */

@@ -8,7 +8,8 @@ import { connect } from 'node:net'
 import path from 'node:path'
 import { packageRoot } from '../../env/node/package-files.ts'
 import { isFree } from '../../env/node/free-port.ts'
-import { ended, sleep } from './process.ts'
+import { RetryLoop } from '../../env/retry.ts'
+import { ended, realTime } from './process.ts'
 
 export interface Server {
   readonly kind: 'chronik' | 'kafka'
@@ -185,12 +186,11 @@ const POLL_MS = 20
 
 /** Sends ApiVersions until it is answered. `watch` may throw to give up. */
 export async function firstAnswer(port: number, timeoutMs: number, watch: () => void): Promise<void> {
-  const endMs = Date.now() + timeoutMs
+  // Each attempt takes CPU time from the server that is starting.
+  const loop = new RetryLoop(realTime, { delay: POLL_MS, timeoutMs })
   while (!(await answers(port))) {
     watch()
-    if (Date.now() > endMs) throw new Error(`nothing responded on port ${port} within ${timeoutMs} ms`)
-    // Each attempt takes CPU time from the server that is starting.
-    await sleep(POLL_MS)
+    if (!(await loop.again())) throw new Error(`nothing responded on port ${port} within ${timeoutMs} ms`)
   }
 }
 

@@ -9,13 +9,13 @@ import type { MetadataSource } from '../../backup/cluster-state.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive, wholeNumber } from '../../base/given-values.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
-import { sleepBy } from '../../client/client-env.ts'
 import { type AdminAccess, AdminClient, NobodyAnswers, withHttp } from '../connect/admin-client.ts'
 import { secondsText } from '../backup/backup-copy.ts'
 import { type BackupNamed, type BackupWorld, realBackupWorld, sealerOf, withName } from '../backup/backup-options.ts'
 import { withOpenStore, withStore } from '../backup/backup-store.ts'
 import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-access.ts'
 import { serveMetrics } from '../metrics-listener.ts'
+import { Deadline, sleepFor } from '../../env/retry.ts'
 import { deleteCopy } from './backup-delete.ts'
 import { list } from './backup-list.ts'
 import { verify } from './backup-verify.ts'
@@ -126,15 +126,15 @@ function metadataOf(world: BackupWorld, client: AdminClient): MetadataSource {
 
 /** Repeats the request while a node responds but can't serve it. A wrong address fails at once. */
 async function whileElecting<T>({ env }: BackupWorld, client: AdminClient, ask: () => Promise<T>): Promise<T> {
-  const untilMs = env.clock.monotonicMs() + FIRST_READ_MS_MAX
+  const deadline = new Deadline(env.clock, FIRST_READ_MS_MAX)
   for (;;) {
     try {
       return await ask()
     } catch (error) {
-      if (!(error instanceof NobodyAnswers) || env.clock.monotonicMs() >= untilMs) throw error
+      if (!(error instanceof NobodyAnswers) || deadline.isExpired) throw error
     }
     await client.status()
-    await sleepBy(env.timers, RETRY_MS)
+    await sleepFor(env.timers, RETRY_MS)
   }
 }
 

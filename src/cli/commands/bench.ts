@@ -5,7 +5,6 @@ import { Command } from 'commander'
 import { SECONDS } from '../../base/metrics/buckets.ts'
 import { Histogram, type Observations } from '../../base/metrics/histogram.ts'
 import { createTopic, deleteTopic } from '../../client/admin/topics.ts'
-import { sleepBy } from '../../client/client-env.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Consumer } from '../../client/consumer/consumer.ts'
 import { Producer } from '../../client/producer/producer.ts'
@@ -15,6 +14,7 @@ import { type AccessOptions, withAccess, withCluster } from '../connect/cluster-
 import type { DataWorld } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
+import { sleepFor } from '../../env/retry.ts'
 
 interface Given extends AccessOptions {
   readonly seconds: string
@@ -113,7 +113,7 @@ async function write(world: DataWorld, cluster: Cluster, plan: Plan): Promise<Wr
   for (let i = 0; !stopped && failure === undefined; i++) {
     const dueMs = rate === undefined ? clock.monotonicMs() : startMs + (i * 1000) / rate
     if (dueMs >= endMs) break
-    while (clock.monotonicMs() < dueMs) await sleepBy(timers, PAUSE_MS)
+    while (clock.monotonicMs() < dueMs) await sleepFor(timers, PAUSE_MS)
     await producer.whenRoom()
     producer.send({ topic, partition: i % partitions, key: null, value }).then(
       () => latencies.observe((clock.monotonicMs() - dueMs) / 1000),

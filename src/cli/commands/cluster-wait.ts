@@ -14,6 +14,7 @@ import { positive } from '../../base/given-values.ts'
 import { namesOf } from '../start/draining.ts'
 import { suggested } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
+import { poll } from '../../env/retry.ts'
 
 interface WaitGiven extends AdminAccess {
   readonly waitSeconds?: string
@@ -52,17 +53,13 @@ async function waitUntilWhole(
   waitMs: number,
   acceptLossCommand: string,
 ): Promise<ClusterStatus> {
-  const untilMs = env.clock.monotonicMs() + waitMs
-  for (;;) {
-    const seen = await lookAt(client)
-    const missing = typeof seen === 'string' ? seen : missingIn(seen)
-    if (typeof seen !== 'string' && missing === '') return seen
-    if (env.clock.monotonicMs() >= untilMs) {
-      const offline = typeof seen === 'string' ? 0 : seen.partitions.offline
-      throw new Failure(offline === 0 ? missing : `${missing}. ${await aboutLeaderless(client, acceptLossCommand)}`)
-    }
-    await new Promise<void>((resolve) => void env.timers.after(POLL_MS, resolve))
-  }
+  const until = (seen: ClusterStatus | string): boolean => typeof seen !== 'string' && missingIn(seen) === ''
+  const seen = await poll(env, { delay: POLL_MS, timeoutMs: waitMs, until }, () => lookAt(client))
+  if (typeof seen === 'string') throw new Failure(seen)
+  const missing = missingIn(seen)
+  if (missing === '') return seen
+  if (seen.partitions.offline === 0) throw new Failure(missing)
+  throw new Failure(`${missing}. ${await aboutLeaderless(client, acceptLossCommand)}`)
 }
 
 /** Why nobody answers, where that is so: the nodes may be starting. */

@@ -9,6 +9,7 @@ import { NodeNetwork } from '../../env/node/node-network.ts'
 import { Chronik } from '../../server/chronik.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { command as consume } from './consume.ts'
 import { command as produce } from './produce.ts'
 import { command as topic } from './topic.ts'
@@ -86,7 +87,7 @@ function start(
   return { done, lines, taken: taken.promise, stop: () => listener() }
 }
 
-const wait = (ms: number): Promise<void> => new Promise((resolve) => void env.timers.after(ms, resolve))
+const wait = (ms: number): Promise<void> => sleepFor(env.timers, ms)
 const numbers = (from: number, to: number): string =>
   Array.from({ length: to - from }, (_, i) => `${from + i}\n`).join('')
 

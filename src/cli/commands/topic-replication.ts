@@ -12,6 +12,7 @@ import { planReplicationFactor, type Retarget } from '../../controller/balance/r
 import { plural } from '../terminal/amounts.ts'
 import type { DataWorld } from '../data-world.ts'
 import { ProgressReport } from '../scaling/progress-report.ts'
+import { sleepFor } from '../../env/retry.ts'
 
 export interface FactorChange {
   readonly topic: string
@@ -81,9 +82,9 @@ async function untilMoved(world: DataWorld, cluster: Cluster, topic: string): Pr
   try {
     for (;;) {
       // A node other than the controller may take a moment to hear of the start, or of the end.
-      await report.pause(POLL_MS)
+      await sleepFor(world.env.timers, POLL_MS)
       const left = (await listReassignments(cluster)).get(topic)?.length ?? 0
-      if (left === 0) return await report.pause(POLL_MS)
+      if (left === 0) return await sleepFor(world.env.timers, POLL_MS)
       report.show(`${plural(left, 'partition')} left`)
     }
   } finally {

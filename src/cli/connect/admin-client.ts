@@ -24,6 +24,7 @@ import { type Address, parseAddress } from '../../base/given-values.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import type { SecretReader } from '../options/secret.ts'
+import { retry, RetryLoop } from '../../env/retry.ts'
 
 /** Status is answered from memory. */
 const HASTY_MS = 2000
@@ -236,26 +237,20 @@ export class AdminClient {
   }
 
   /** Throws the last failure. What is not repeatable is repeated only while it is certainly not done. */
-  async #retrying<T>(
+  #retrying<T>(
     attempt: () => Promise<T>,
     { once = false, isRepeatable = true }: AskOptions & { readonly isRepeatable?: boolean } = {},
   ): Promise<T> {
     const { env, say } = this.#world
-    let untilMs: number | undefined
-    for (let attempts = 1; ; attempts++) {
-      try {
-        return await attempt()
-      } catch (error) {
-        if (once || !(error instanceof PassingFailure)) throw error
-        if (error.mayBeDone && !isRepeatable) throw error
-        if (!this.#hasAnswered && attempts >= UNANSWERED_ATTEMPTS_MAX) throw error
-        const nowMs = env.clock.monotonicMs()
-        if (untilMs === undefined) say(`retrying: ${error.message}`)
-        untilMs ??= nowMs + TIMEOUTS_TO_RETRY * this.#timeoutMs
-        if (nowMs >= untilMs) throw error
-      }
-      await new Promise<void>((resolve) => void env.timers.after(RETRY_MS, resolve))
+    const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
+      if (once || !(error instanceof PassingFailure)) return false
+      if (error.mayBeDone && !isRepeatable) return false
+      if (!this.#hasAnswered && loop.attempt >= UNANSWERED_ATTEMPTS_MAX) return false
+      if (loop.attempt === 1) say(`retrying: ${error.message}`)
+      return true
     }
+    const timeoutMs = TIMEOUTS_TO_RETRY * this.#timeoutMs
+    return retry(env, { delay: RETRY_MS, timeoutMs, timeoutFrom: 'first-failure', isRetriable }, attempt)
   }
 
   /** Fails with Failure. An address that answers is asked first from then on. */

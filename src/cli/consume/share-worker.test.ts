@@ -2,11 +2,11 @@
 
 import assert from 'node:assert/strict'
 import { before, test } from 'node:test'
-import { sleepBy } from '../../client/client-env.ts'
 import { GroupConsumer } from '../../client/consumer/group-consumer.ts'
 import type { JobSpec } from '../../env/node/run-job.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { SimCommands } from '../testing/sim-commands.ts'
+import { sleepFor } from '../../env/retry.ts'
 
 let cluster: SimCluster
 let chronik: SimCommands
@@ -46,7 +46,7 @@ test('the exit code of a program accepts, releases or rejects, and its lock is r
     const run = `${Buffer.from(input).toString()} ${environment['RECORD_DELIVERY_COUNT']}`
     runs.push(run)
     const code = { 'flaky 1': 1, '$(bad) 1': 65 }[run] ?? 0
-    const exit = sleepBy(timers, run === 'slow 1' ? 3000 : 1).then(() => ({ code, signal: null }))
+    const exit = sleepFor(timers, run === 'slow 1' ? 3000 : 1).then(() => ({ code, signal: null }))
     return { exit, kill: () => undefined }
   }
   const line = 'consume jobs --share workers --until-end --exec -- handle -v --json'
@@ -66,7 +66,7 @@ test('what is produced after a worker has announced its start is delivered', asy
     const worker = chronik.start(`consume late --share ${group} --max 1`)
     for (let ms = 0; worker.said.length === 0; ms++) {
       assert.ok(ms < 5000)
-      await cluster.settle(sleepBy(timers, 1))
+      await cluster.settle(sleepFor(timers, 1))
     }
     assert.match(worker.said[0]!, /has not read late .*reset-offsets --topic late --to-earliest/)
     await chronik.out('produce late', { input: 'new\n' })
@@ -92,7 +92,7 @@ test('archived records and a missing dead-letter topic are reported', async () =
   const alter = 'group alter picky --config errors.deadletterqueue.topic.name=dlq.picky'
   assert.match((await chronik.run(alter)).said, /warning: topic dlq.picky does not exist/)
   const worker = chronik.start('consume jobs --share picky --until-end --exec reject', { startJob })
-  await cluster.settle(sleepBy(cluster.simulation.host('operator').boot().timers, 3000))
+  await cluster.settle(sleepFor(cluster.simulation.host('operator').boot().timers, 3000))
   const reason = /can't be written: Topic dlq.picky does not exist/
   assert.equal(worker.said.filter((line) => reason.test(line)).length, 1)
   assert.match(await chronik.out('group describe picky'), reason)

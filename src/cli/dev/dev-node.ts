@@ -9,6 +9,7 @@ import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { Child, ChildExit, ChildSpec } from '../../env/node/child-process.ts'
 import { suggestedDev } from '../terminal/suggestion.ts'
 import { Failure } from '../../base/failure.ts'
+import { backoffMs, raceTimeout } from '../../env/retry.ts'
 import type { NodeLayout } from './layout.ts'
 
 export interface DevNodeWorld {
@@ -43,8 +44,7 @@ export interface DevNodeStatus {
   readonly restarts: number
 }
 
-const RESTART_MS_MIN = 1000
-const RESTART_MS_MAX = 10_000
+const RESTART_BACKOFF = { firstMs: 1000, maxMs: 10_000 }
 /** A node that lived so long did not die "again at once". */
 const LIVED_MS = 10_000
 /** How long `stop` and `kill` wait for the end before they say that it did not come. */
@@ -71,7 +71,7 @@ export class DevNode {
   #down: 'killed' | 'stopped' | 'ended' = 'stopped'
   #ended: string | null = null
   #sinceMs: number
-  #delayMs = RESTART_MS_MIN
+  #deaths = 0
   #restarts = 0
   /** The supervisor ends: a restart that is under way must not bring the node back. */
   #retired = false
@@ -156,7 +156,7 @@ export class DevNode {
   /** Stops it where it runs, and starts it; it is as new: a death is soon mended again. */
   async restart(): Promise<void> {
     if (this.#life !== undefined) await this.stop()
-    this.#delayMs = RESTART_MS_MIN
+    this.#deaths = 0
     this.#restarts++
     this.start()
   }
@@ -201,11 +201,8 @@ export class DevNode {
     life.ending = why
     this.#changed()
     act(life)
-    const late = Promise.withResolvers<'late'>()
-    const timer = this.#world.timers.after(STOP_MS_MAX, () => late.resolve('late'))
-    const outcome = await Promise.race([life.gone.promise, late.promise])
-    timer.cancel()
-    if (outcome !== 'late') return
+    const gone = life.gone.promise.then(() => true)
+    if (await raceTimeout(this.#world.timers, gone, STOP_MS_MAX)) return
     throw new Failure(
       `node ${this.layout.nodeId} did not stop within ${STOP_MS_MAX} ms; ${this.#suggest('kill')} kills it`,
     )
@@ -231,13 +228,12 @@ export class DevNode {
     const { clock, timers } = this.#world
     const words = life.words.filter((line) => !isError(line)).slice(-3)
     if (how.code === 2) return this.#options.onRefused(life.words.join('\n'))
-    if (clock.monotonicMs() - life.startedMs >= LIVED_MS) this.#delayMs = RESTART_MS_MIN
-    const delayMs = this.#delayMs
+    if (clock.monotonicMs() - life.startedMs >= LIVED_MS) this.#deaths = 0
+    const delayMs = backoffMs(RESTART_BACKOFF, ++this.#deaths)
     const next = this.#options.restart ? `; starting it again in ${delayMs / 1000} s` : ''
     for (const line of how.code === 0 ? [] : words) this.#say(line)
     this.#say(`${this.#ended}${next}; its log is ${this.layout.logPath}`)
     if (!this.#options.restart) return
-    this.#delayMs = Math.min(2 * delayMs, RESTART_MS_MAX)
     this.#waiting = timers.after(delayMs, () => {
       this.#waiting = undefined
       this.#restarts++

@@ -5,6 +5,7 @@ import type { Env } from '../../env/env.ts'
 import { NetError } from '../../env/network.ts'
 import { Failure } from '../../base/failure.ts'
 import { type Stoppable, runUntilStopped } from '../start/stopping.ts'
+import { Deadline, poll, sleepFor } from '../../env/retry.ts'
 import { listenForControl } from './control.ts'
 import { devBanner, type DevFacts } from './dev-banner.ts'
 import { DevCluster } from './dev-cluster.ts'
@@ -118,26 +119,22 @@ async function checkPorts(
   nodes: readonly NodeLayout[],
   patienceMs: number,
 ): Promise<void> {
-  const untilMs = env.clock.monotonicMs() + patienceMs
+  const deadline = new Deadline(env.clock, patienceMs)
+  const until = (failure: NetError | undefined): boolean => failure?.code !== 'EADDRINUSE'
   const ports = nodes.flatMap(({ nodeId, kafka, raft, http }) => [
     { nodeId, address: kafka, what: 'Kafka', flag: '--kafka-port' },
     { nodeId, address: raft, what: 'Raft', flag: '--raft-port' },
     { nodeId, address: http, what: 'HTTP', flag: '--http-port' },
   ])
   for (const { nodeId, address, what, flag } of ports) {
-    for (;;) {
-      const failure = await probe(env, address)
-      if (failure === undefined) break
-      if (failure.code === 'EADDRINUSE' && env.clock.monotonicMs() < untilMs) {
-        await new Promise<void>((resolve) => void env.timers.after(PORT_RETRY_MS, resolve))
-        continue
-      }
-      const why = failure.code === 'EADDRINUSE' ? 'is in use by another program; stop that program' : failure.message
-      throw new Failure(
-        `${hostPort(address)}, for ${what} of node ${nodeId}, ${why}, or give other ports with ${flag}`,
-        { cause: failure },
-      )
-    }
+    const failure = await poll(env, { delay: PORT_RETRY_MS, timeoutMs: deadline.leftMs, until }, () =>
+      probe(env, address),
+    )
+    if (failure === undefined) continue
+    const why = failure.code === 'EADDRINUSE' ? 'is in use by another program; stop that program' : failure.message
+    throw new Failure(`${hostPort(address)}, for ${what} of node ${nodeId}, ${why}, or give other ports with ${flag}`, {
+      cause: failure,
+    })
   }
 }
 
@@ -163,18 +160,18 @@ async function announce(
   about: DevFacts,
   isOver: () => boolean,
 ): Promise<void> {
-  const impatientMs = env.clock.monotonicMs() + READY_PATIENCE_MS
+  const quiet = new Deadline(env.clock, READY_PATIENCE_MS)
   let told = false
   while (!isOver()) {
     const report = await cluster.report()
     const waited = report.filter(({ ready, state }) => !ready && !['killed', 'stopped'].includes(state))
     if (isOver()) return
     if (waited.length === 0) return world.print(devBanner(world, cluster, about))
-    if (!told && env.clock.monotonicMs() > impatientMs) {
+    if (!told && quiet.isExpired) {
       told = true
       const what = waited.map(({ nodeId, notReady }) => `node ${nodeId} (${notReady})`)
       world.say(`still waiting for ${what.join(', ')}; see node-N.log in the data directory`)
     }
-    await new Promise<void>((resolve) => void env.timers.after(READY_POLL_MS, resolve))
+    await sleepFor(env.timers, READY_POLL_MS)
   }
 }

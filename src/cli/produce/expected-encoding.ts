@@ -4,7 +4,6 @@
 import { plainTextOf } from '../../admin/api/record-json.ts'
 import { Failure } from '../../base/failure.ts'
 import { formatsOfSize } from '../../base/primitive-formats.ts'
-import { unlessSlow } from '../../client/client-env.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { sampleOfNewest } from '../../client/consumer/newest-sample.ts'
@@ -15,6 +14,7 @@ import type { DataWorld } from '../data-world.ts'
 import type { FormatOptions } from '../format-options.ts'
 import { registryOfCluster } from '../schema/cluster-registry.ts'
 import { subjectSegment } from '../schema/registry-client.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import type { EncodingOptions } from './encoding.ts'
 
 const LOOKUP_MS_MAX = 2000
@@ -31,7 +31,7 @@ export async function mismatchWarning(
   const parts = RECORD_PARTS.filter((part) => chosen[part] === undefined)
   if (parts.length === 0) return () => undefined
   const inTime = async <T>(lookup: Promise<readonly T[]>): Promise<readonly T[]> =>
-    (await unlessSlow(world.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
+    (await raceTimeout(world.env.timers, lookup.catch(noEvidence), LOOKUP_MS_MAX)) ?? []
   const [subjects, newest] = await Promise.all([
     inTime(subjectsOf(world, given, topic)),
     inTime(sampleOfNewest(cluster, topic, LOOKUP_MS_MAX)),

@@ -6,6 +6,7 @@ import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
 import { type AdminAccess, type AdminClient, type AdminWorld, NobodyAnswers } from '../connect/admin-client.ts'
 import { suggested } from '../terminal/suggestion.ts'
+import { Deadline, sleepFor } from '../../env/retry.ts'
 import { progressText, throttleText } from './moves-text.ts'
 import { ProgressReport } from './progress-report.ts'
 
@@ -106,24 +107,23 @@ export class Moving {
 
   /** `check` returns what is left, or undefined at the end. It is repeated after `pauseMs`. */
   async poll(check: () => Promise<string | undefined>, pauseMs = POLL_MS): Promise<void> {
-    const { clock } = this.#world.env
+    const { clock, timers } = this.#world.env
     const report = new ProgressReport(this.#world)
-    const untilMs = clock.monotonicMs() + this.#waitMs
+    const deadline = new Deadline(clock, this.#waitMs)
     const see = suggested(this.#world, this.#given, 'cluster reassignments')
-    let heardMs = clock.monotonicMs()
+    const silence = new Deadline(clock, UNREACHABLE_MS_MAX)
     try {
       for (;;) {
         const left = await check().catch(unreachable)
         if (left === undefined) return
-        const nowMs = clock.monotonicMs()
         const isHeard = typeof left === 'string'
-        if (isHeard) heardMs = nowMs
+        if (isHeard) silence.restart()
         const text = isHeard ? left : left.message
-        if (nowMs >= untilMs || nowMs - heardMs >= UNREACHABLE_MS_MAX) {
+        if (deadline.isExpired || silence.isExpired) {
           throw new Failure(`stopped waiting: ${text}. Nothing was cancelled; ${see} shows the progress`)
         }
         report.show(text)
-        await report.pause(isHeard ? pauseMs : POLL_MS)
+        await sleepFor(timers, isHeard ? pauseMs : POLL_MS)
       }
     } finally {
       report.end()

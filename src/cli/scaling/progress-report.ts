@@ -26,8 +26,4 @@ export class ProgressReport {
   end(): void {
     this.#world.progress?.('')
   }
-
-  pause(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#world.env.timers.after(ms, resolve))
-  }
 }

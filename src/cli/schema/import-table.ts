@@ -1,7 +1,7 @@
 // The schemas that the registry will hold after an import: those that it has, and each planned version in its canonical form.
 
-import { sleepBy } from '../../client/client-env.ts'
 import type { Timers } from '../../env/env.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { LATEST_VERSION } from '../../schema-registry/commands/commands.ts'
 import { isLiveVersion } from '../../schema-registry/commands/context.ts'
 import { schemaSourceOf, sortedByName, requireSchemaValue } from '../../schema-registry/commands/schemas.ts'
@@ -99,7 +99,7 @@ export class ImportTable {
 
   /** Throws RegistryError. */
   async #run<T>(one: SubjectVersion, work: (format: SchemaFormat<unknown>, source: SchemaSource) => T): Promise<T> {
-    if (++this.#parses % PARSES_PER_TURN === 0) await sleepBy(this.#timers, 0)
+    if (++this.#parses % PARSES_PER_TURN === 0) await sleepFor(this.#timers, 0)
     const format = this.#formats.get(one.schemaType) ?? (await loadSchemaFormat(one.schemaType))
     this.#formats.set(one.schemaType, format)
     const source = schemaSourceOf(this.#table, one.subject, one)

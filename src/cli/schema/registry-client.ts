@@ -3,7 +3,7 @@
 import { Failure, usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
-import { Backoff, type ClientEnv } from '../../client/client-env.ts'
+import type { ClientEnv } from '../../client/client-env.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import type { ConnectTls } from '../../env/tls.ts'
@@ -12,6 +12,7 @@ import type { AdminAccess, AdminWorld } from '../connect/admin-client.ts'
 import { encryptionHint, type HttpTarget, httpTarget, LOGIN_HINT } from '../connect/admin-credentials.ts'
 import { absolutePath } from '../paths.ts'
 import { readSecret, USER_PASSWORD } from '../options/secret.ts'
+import { narrowJitter, RetryLoop } from '../../env/retry.ts'
 
 export interface ReferenceJson {
   readonly name: string
@@ -192,8 +193,8 @@ export class RegistryClient {
   /** Tries the next node where one is unavailable, and waits out an election. A deletion of unknown outcome is not sent again. */
   async send<T>(method: HttpCall['method'], path: string, body?: unknown): Promise<T> {
     const { entry, hints } = this.#endpoint
-    const backoff = new Backoff(this.#env, { firstMs: 100, maxMs: 2000 })
-    let deadlineMs: number | undefined
+    const delay = { firstMs: 100, maxMs: 2000, jitter: narrowJitter(this.#env.random) }
+    const loop = new RetryLoop(this.#env, { delay, timeoutMs: PATIENCE_MS, timeoutFrom: 'first-failure' })
     for (;;) {
       const problems: string[] = []
       let mayPass = false
@@ -212,12 +213,9 @@ export class RegistryClient {
           }
         }
       }
-      const nowMs = this.#env.clock.monotonicMs()
-      deadlineMs ??= nowMs + PATIENCE_MS
-      if (!mayPass || nowMs >= deadlineMs) {
+      if (!mayPass || !(await loop.again())) {
         throw new Failure(`no schema registry is available (${problems.join('; ')}); ${hints.address}`)
       }
-      await backoff.wait()
     }
   }
 

@@ -3,6 +3,7 @@
 import type { Env, Logger, Timer } from '../../env/env.ts'
 import type { ChildExit } from '../../env/node/child-process.ts'
 import type { LinkedEvents, LinkedProcess } from '../../env/node/linked-process.ts'
+import { backoffMs } from '../../env/retry.ts'
 import {
   type FromShard,
   notReady,
@@ -22,8 +23,7 @@ export interface ShardEvents {
   onMetrics(message: Exclude<FromShard, { kind: 'status' }>): void
 }
 
-const BACKOFF_MS_MIN = 100
-const BACKOFF_MS_MAX = 10_000
+const BACKOFF = { firstMs: 100, maxMs: 10_000 }
 /** Time is counted in the supervisor's ticks of a second, so a pause of the whole machine is not held against a shard. */
 const UNRESPONSIVE_TICKS = 5
 const HUNG_TICKS = 60
@@ -45,7 +45,7 @@ export class ShardProcess {
   #starts = 0
   #silentTicks = 0
   #servedTicks = 0
-  #backoffMs = BACKOFF_MS_MIN
+  #exits = 0
   #backoff: Timer | undefined
 
   constructor(
@@ -128,7 +128,7 @@ export class ShardProcess {
 
   tick(): void {
     if (this.#process === undefined) return
-    if (this.isUp && ++this.#servedTicks >= STABLE_TICKS) this.#backoffMs = BACKOFF_MS_MIN
+    if (this.isUp && ++this.#servedTicks >= STABLE_TICKS) this.#exits = 0
     if (++this.#silentTicks !== HUNG_TICKS) return
     this.#log.error('killing a shard that does not respond', { silentSeconds: HUNG_TICKS })
     this.#process.kill()
@@ -156,9 +156,8 @@ export class ShardProcess {
     this.#silentTicks = 0
     this.#servedTicks = 0
     this.#status = { readiness: notReady('it has exited and will be restarted') }
-    const delayMs = this.#backoffMs
+    const delayMs = backoffMs(BACKOFF, ++this.#exits)
     if (!this.#isRetired) {
-      this.#backoffMs = Math.min(BACKOFF_MS_MAX, 2 * delayMs)
       this.#backoff = this.#world.env.timers.after(delayMs, () => {
         this.#backoff = undefined
         this.#events.onChange()

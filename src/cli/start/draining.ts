@@ -4,6 +4,7 @@ import type { ClusterStatus, PartitionRow } from '../../admin/cluster-status.ts'
 import type { AdminClient, AdminWorld } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
 import { Failure } from '../../base/failure.ts'
+import { Deadline, RetryLoop } from '../../env/retry.ts'
 
 const POLL_MS = 500
 /** Another replica may be about to catch up; after so long without any progress it is not. */
@@ -38,30 +39,25 @@ export async function waitUntilDrained(
     statusCommand,
   }: { readonly target: DrainTarget; readonly waitMs: number; readonly statusCommand: string },
 ): Promise<readonly PartitionRow[]> {
-  const untilMs = env.clock.monotonicMs() + waitMs
-  let before = Infinity
-  let progressMs = env.clock.monotonicMs()
-  for (;;) {
+  const loop = new RetryLoop(env, { delay: POLL_MS, timeoutMs: waitMs })
+  const progress = new Deadline(env.clock, STUCK_MS)
+  let leaders = Infinity
+  do {
     const { nodes } = await client.status()
-    const leaders = nodes
-      .filter(({ nodeId }) => target.nodeIds.includes(nodeId))
-      .reduce((sum, node) => sum + node.leaders, 0)
+    const before = leaders
+    leaders = nodes.filter(({ nodeId }) => target.nodeIds.includes(nodeId)).reduce((sum, node) => sum + node.leaders, 0)
     if (leaders === 0) return []
-    const nowMs = env.clock.monotonicMs()
-    if (leaders < before) progressMs = nowMs
+    if (leaders < before) progress.restart()
     else {
+      const isStuck = progress.isExpired
       const left = await ledBy(client, target)
       if (left.every(({ replicas }) => replicas.length === 1)) return left
-      if (nowMs - progressMs >= STUCK_MS) refuseStuck(target, left)
+      if (isStuck) refuseStuck(target, left)
     }
-    before = leaders
-    if (nowMs >= untilMs) {
-      throw new Failure(
-        `${target.name} still leads ${plural(leaders, 'partition')}; draining continues (${statusCommand} shows its progress)`,
-      )
-    }
-    await new Promise<void>((resolve) => void env.timers.after(POLL_MS, resolve))
-  }
+  } while (await loop.again())
+  throw new Failure(
+    `${target.name} still leads ${plural(leaders, 'partition')}; draining continues (${statusCommand} shows its progress)`,
+  )
 }
 
 async function ledBy(client: AdminClient, { nodeIds }: DrainTarget): Promise<PartitionRow[]> {

@@ -4,11 +4,11 @@ import { describeCluster } from '../../protocol/messages/describe-cluster.ts'
 import { describeShareGroupOffsets } from '../../protocol/messages/describe-share-group-offsets.ts'
 import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
-import { unlessSlow } from '../client-env.ts'
 import { AclOperation } from '../../security/rights.ts'
 import { ClientError, KafkaError, throwIfError } from '../client-error.ts'
 import { type Cluster, type NodeInfo, SILENT_MS } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import { type GroupsOfNode, groupsOfNode, isComplete, type ListedGroup } from './group-list.ts'
 
 export interface CommittedOfGroup {
@@ -80,12 +80,12 @@ async function unlessSilent<T>(
   ask: (connection: BrokerConnection) => Promise<T>,
 ): Promise<T | undefined> {
   const { timers } = cluster.env
-  const connection = await unlessSlow(timers, cluster.connectionTo(node), NODE_SILENT_MS_MAX)
+  const connection = await raceTimeout(timers, cluster.connectionTo(node), NODE_SILENT_MS_MAX)
   if (connection === undefined) return undefined
   const asked = ask(connection)
   for (;;) {
     const leftMs = NODE_SILENT_MS_MAX - connection.silentMs
-    const found = await unlessSlow(timers, asked, Math.max(SILENT_MS / 10, leftMs))
+    const found = await raceTimeout(timers, asked, Math.max(SILENT_MS / 10, leftMs))
     if (found !== undefined) return found
     // On a slow network the responses may queue behind a large fetch.
     if (connection.silentMs >= NODE_SILENT_MS_MAX && !cluster.isReceivingFrom(node)) return undefined

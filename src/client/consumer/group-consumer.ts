@@ -2,7 +2,6 @@
 // committed offsets, how far it came: at least once, since it commits after the records were handed out and the next
 // `poll` was called.
 
-import { sleepBy } from '../client-env.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { ConsumerOptions } from './consumer-options.ts'
@@ -12,6 +11,7 @@ import { commitOffsets, fetchCommitted, type CommittedOffset, type OffsetCommitt
 import { HeartbeatMember } from './heartbeat-member.ts'
 import type { Membership } from './membership.ts'
 import { keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { retry } from '../../env/retry.ts'
 
 export interface GroupConsumerOptions extends GroupMemberOptions {
   /** group.protocol. Under `consumer` (KIP-848) the coordinator sets the session timeout and the heartbeat interval. */
@@ -152,18 +152,14 @@ export class GroupConsumer {
     if (changed.length === 0) return
     const { groupId } = this.#options
     const { requestTimeoutMs, env } = this.#cluster
-    for (let tries = 1; ; tries++) {
-      try {
-        const { coordinator, committer } = this.#member
-        await commitOffsets(coordinator, groupId, changed, committer, requestTimeoutMs)
-        break
-      } catch (error) {
-        this.#member.noteError(error)
-        // The response to a heartbeat, with the new epoch, is on its way.
-        if (!isStaleEpoch(error) || tries === STALE_EPOCH_TRIES) throw error
-        await sleepBy(env.timers, RETRY_MS)
-      }
+    const isRetriable = (error: unknown): boolean => {
+      this.#member.noteError(error)
+      // The response to a heartbeat, with the new epoch, is on its way.
+      return isStaleEpoch(error)
     }
+    await retry(env, { delay: RETRY_MS, attemptsMax: STALE_EPOCH_TRIES, isRetriable }, () =>
+      commitOffsets(this.#member.coordinator, groupId, changed, this.#member.committer, requestTimeoutMs),
+    )
     for (const position of changed) this.#committed.set(keyOf(position), position.offset)
   }
 

@@ -6,7 +6,6 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { consumerGroupHeartbeat } from '../../protocol/messages/consumer-group-heartbeat.ts'
 import { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
 import { uuidText } from '../../protocol/uuids.ts'
-import { Backoff, unlessSlow } from '../client-env.ts'
 import { ClientError, isTransient, KafkaError, throwIfError } from '../client-error.ts'
 import type { Cluster, RequestLane } from '../cluster.ts'
 import type { BrokerConnection } from '../connection.ts'
@@ -14,6 +13,7 @@ import { Coordinator } from '../coordinator.ts'
 import type { OffsetCommitter } from './group-offsets.ts'
 import type { Membership } from './membership.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
+import { backoffMs, narrowJitter, raceTimeout } from '../../env/retry.ts'
 
 export interface HeartbeatMemberOptions {
   readonly kind: 'consumer' | 'share'
@@ -53,7 +53,7 @@ export class HeartbeatMember implements Membership {
   /** After fencing it keeps its value until `join`, so that commits for lost partitions fail. */
   #epoch: number = Epoch.JOIN
   #isMember = false
-  #isStopped = false
+  readonly #stop = new AbortController()
   #intervalMs = 0
   /** The coordinator may have missed a request, so the next one repeats every field. */
   #sendsAll = true
@@ -120,7 +120,7 @@ export class HeartbeatMember implements Membership {
   }
 
   stop(): void {
-    this.#isStopped = true
+    this.#stop.abort()
     this.#lose()
     this.#cluster.closeLane(this.#lane)
   }
@@ -133,27 +133,28 @@ export class HeartbeatMember implements Membership {
     this.#epoch = Epoch.JOIN
     this.#assigned = []
     this.#owned = this.#target = []
-    const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, isCancelled: () => this.#isStopped }
+    const limits = { timeoutMs: this.#options.rebalanceTimeoutMs, signal: this.#stop.signal }
     await this.coordinator.call(limits, (connection) => this.#beat(connection))
-    if (this.#isStopped) throw new ClientError('closed', 'the consumer is closed')
+    if (this.#stop.signal.aborted) throw new ClientError('closed', 'the consumer is closed')
     this.#isMember = true
     this.#beating = this.#keepBeating()
   }
 
   async #keepBeating(): Promise<void> {
     const { env } = this.#cluster
-    const backoff = new Backoff(env, { firstMs: 50, maxMs: 1000 })
+    const backoff = { firstMs: 50, maxMs: 1000, jitter: narrowJitter(env.random) }
+    let failures = 0
     let waitMs = this.#intervalMs
     for (;;) {
-      await unlessSlow(env.timers, this.#due.promise, waitMs)
+      await raceTimeout(env.timers, this.#due.promise, waitMs)
       this.#due = Promise.withResolvers()
       if (!this.#isMember) return
       try {
         await this.#beat(await this.coordinator.connection())
-        backoff.reset()
+        failures = 0
         waitMs = this.#intervalMs
       } catch (error) {
-        waitMs = backoff.nextMs()
+        waitMs = backoffMs(backoff, ++failures)
         if (isTransient(error)) {
           this.coordinator.forget()
           continue

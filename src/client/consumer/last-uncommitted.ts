@@ -7,6 +7,7 @@ import type { Cluster } from '../cluster.ts'
 import { Consumer } from './consumer.ts'
 import { offsetsOfLast } from './last-records.ts'
 import { findOffsets, keyOf, type TopicPartition } from '../partition-offsets.ts'
+import { Deadline } from '../../env/retry.ts'
 
 interface Tail extends TopicPartition {
   readonly from: number
@@ -56,15 +57,16 @@ async function recordOffsetsIn(
   const consumer = new Consumer(cluster, { isolation: 'read_uncommitted', onOutOfRange: 'beginning' })
   consumer.assign(tails.map((tail) => ({ ...tail, from: { offset: tail.from } })))
   try {
-    for (let progressMs = clock.monotonicMs(); consumer.assignment.length > 0;) {
+    const stalled = new Deadline(clock, cluster.requestTimeoutMs)
+    while (consumer.assignment.length > 0) {
       const records = await consumer.poll(POLL_MS)
       for (const record of records) {
         if (record.offset < ends.get(keyOf(record))!) offsets.get(keyOf(record))!.push(record.offset)
       }
       const done = consumer.consumed().filter((at) => at.offset >= ends.get(keyOf(at))!)
       consumer.remove(done)
-      if (records.length + done.length > 0) progressMs = clock.monotonicMs()
-      else if (clock.monotonicMs() - progressMs >= cluster.requestTimeoutMs) {
+      if (records.length + done.length > 0) stalled.restart()
+      else if (stalled.isExpired) {
         const { topic, partition } = consumer.assignment[0]!
         throw new KafkaError(ErrorCode.REQUEST_TIMED_OUT, `last records of ${topic}-${partition}`)
       }

@@ -1,11 +1,11 @@
 // Obtains producer ids for an idempotent producer, one at a time, for as long as it takes.
 
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
-import { Backoff } from '../client-env.ts'
 import { isTransient, throwIfError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { backoffMs, type BackoffPolicy } from '../../env/retry.ts'
 import type { ProducerIdentity } from './produce-batch.ts'
-import type { ProducerOptions } from './producer-options.ts'
+import { type ProducerOptions, retryBackoffOf } from './producer-options.ts'
 
 /** Not used without a transactional id, but the request has it. */
 const TRANSACTION_TIMEOUT_MS = 60_000
@@ -20,14 +20,15 @@ export interface IdentityEvents {
 export class IdentitySource {
   readonly #cluster: Cluster
   readonly #events: IdentityEvents
-  readonly #backoff: Backoff
+  readonly #backoff: BackoffPolicy
+  #failures = 0
   #current: ProducerIdentity | undefined
   #asking = false
 
   constructor(cluster: Cluster, options: ProducerOptions, events: IdentityEvents) {
     this.#cluster = cluster
     this.#events = events
-    this.#backoff = new Backoff(cluster.env, { firstMs: options.retryBackoffMs, maxMs: options.retryBackoffMaxMs })
+    this.#backoff = retryBackoffOf(options, cluster.env.random)
   }
 
   /** The identity to stamp batches with; undefined while there is none, which is then asked for. */
@@ -48,7 +49,7 @@ export class IdentitySource {
       (identity) => this.#take(identity),
       (error: unknown) => {
         if (!isTransient(error)) this.#events.refused(error)
-        this.#cluster.env.timers.after(this.#backoff.nextMs(), () => this.#take(undefined))
+        this.#cluster.env.timers.after(backoffMs(this.#backoff, ++this.#failures), () => this.#take(undefined))
       },
     )
   }
@@ -66,7 +67,7 @@ export class IdentitySource {
       transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
     }))
     throwIfError(answer.errorCode, 'InitProducerId')
-    this.#backoff.reset()
+    this.#failures = 0
     return { producerId: answer.producerId, producerEpoch: answer.producerEpoch }
   }
 }

@@ -1,7 +1,9 @@
 // A producer's settings. The names are Kafka's, with units; so are the defaults where nothing else is said.
 
+import type { Random } from '../../env/env.ts'
 import type { Codec } from '../../records/codecs.ts'
 import type { TopicPartition } from '../partition-offsets.ts'
+import { narrowJitter, type BackoffPolicy } from '../../env/retry.ts'
 import type { ProduceError, ProducerIdentity } from './produce-batch.ts'
 
 export interface ProducerOptions {
@@ -52,4 +54,8 @@ export const PRODUCER_DEFAULTS: ProducerOptions = {
   bufferBytes: 32 * 1024 * 1024,
   requestBytes: 4 * 1024 * 1024,
   autoCreateTopics: true,
+}
+
+export function retryBackoffOf(options: ProducerOptions, random: Random): BackoffPolicy {
+  return { firstMs: options.retryBackoffMs, maxMs: options.retryBackoffMaxMs, jitter: narrowJitter(random) }
 }

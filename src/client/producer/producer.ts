@@ -8,12 +8,13 @@ import type { Timer } from '../../env/env.ts'
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { sequencePlus } from '../../records/batch-header.ts'
 import type { Cluster } from '../cluster.ts'
+import { backoffMs } from '../../env/retry.ts'
 import { ProduceBatch, ProduceError, type Produced } from './produce-batch.ts'
 import { ProduceQueue } from './produce-queue.ts'
 import { ProduceSender, type SendOutcome } from './produce-sender.ts'
 import { ProducerBuffer } from './producer-buffer.ts'
 import { IdentitySource } from './producer-identity.ts'
-import { PRODUCER_DEFAULTS, type ProducerOptions, type TransactionBinding } from './producer-options.ts'
+import { PRODUCER_DEFAULTS, type ProducerOptions, type TransactionBinding, retryBackoffOf } from './producer-options.ts'
 import { ProducerPlacement, type Pending, type ProducerRecord } from './producer-placement.ts'
 
 /** Bytes that a record takes beyond key, value and headers; an estimate for the buffer's bound. */
@@ -301,10 +302,8 @@ export class Producer {
   }
 
   #retry(queue: ProduceQueue, batch: ProduceBatch): void {
-    const factor = 2 ** Math.min(batch.attempts - 1, 10)
-    const backoffMs = Math.min(this.#options.retryBackoffMs * factor, this.#options.retryBackoffMaxMs)
-    const jitter = 0.8 + 0.4 * this.#cluster.env.random.float()
-    queue.requeue(batch, this.#nowMs() + backoffMs * jitter)
+    const backoff = retryBackoffOf(this.#options, this.#cluster.env.random)
+    queue.requeue(batch, this.#nowMs() + backoffMs(backoff, batch.attempts))
   }
 
   /** Nothing can be sent at all. */

@@ -4,11 +4,11 @@
 import type { Timer } from '../../env/env.ts'
 import { ErrorCode, isRetriable } from '../../protocol/error-codes.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
-import { unlessSlow } from '../client-env.ts'
 import { ClientError, isTransient, KafkaError } from '../client-error.ts'
 import type { Cluster, NodeInfo } from '../cluster.ts'
 import type { ConsumedRecord } from '../consumer/consumer.ts'
 import { HeartbeatMember, type OwnedPartition } from '../consumer/heartbeat-member.ts'
+import { Deadline, raceTimeout } from '../../env/retry.ts'
 import type { AcknowledgeOutcome } from './acknowledgements.ts'
 import { pickAcquired } from './acquired-records.ts'
 import { isRequestFailure, SessionWithNode, type ShareFetched } from './session-with-node.ts'
@@ -99,7 +99,7 @@ export class ShareConsumer {
   async poll(waitMs: number, recordsMax = this.#options.recordsMax): Promise<SharedRecord[]> {
     if (this.#isClosed) throw new ClientError('closed', 'the consumer is closed')
     const { clock, timers } = this.#cluster.env
-    const untilMs = clock.monotonicMs() + waitMs
+    const deadline = new Deadline(clock, waitMs)
     this.#isWoken = false
     do {
       this.#changed = Promise.withResolvers()
@@ -111,9 +111,8 @@ export class ShareConsumer {
         continue
       }
       for (const one of nodes) void this.#fetch(one, this.#options.fetchWaitMs, recordsMax)
-      const leftMs = Math.max(0, untilMs - clock.monotonicMs())
-      await unlessSlow(timers, this.#changed.promise, Math.min(leftMs, BACKOFF_MS))
-    } while (!this.#isWoken && !this.#isClosed && clock.monotonicMs() < untilMs)
+      await raceTimeout(timers, this.#changed.promise, Math.min(deadline.leftMs, BACKOFF_MS))
+    } while (!this.#isWoken && !this.#isClosed && !deadline.isExpired)
     const failure = this.#failure
     this.#failure = undefined
     if (failure !== undefined) throw failure

@@ -39,7 +39,7 @@ export class TransactionRequests {
   readonly #lane: RequestLane
   readonly #coordinator: Coordinator
   #group: { readonly id: string; readonly coordinator: Coordinator } | undefined
-  #isClosed = false
+  readonly #closing = new AbortController()
   /** True once a request was sent and got no response: it may still arrive. The owner clears it when the epoch rises. */
   hasStrayRequest = false
 
@@ -185,14 +185,14 @@ export class TransactionRequests {
 
   /** Requests in flight fail, and none is retried. */
   close(): void {
-    this.#isClosed = true
+    this.#closing.abort()
     this.#cluster.closeLane(this.#lane)
   }
 
   #call<T>(coordinator: Coordinator, attempt: (connection: BrokerConnection) => Promise<T>): Promise<T> {
-    const limits = { timeoutMs: this.#timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS, isCancelled: () => this.#isClosed }
+    const limits = { timeoutMs: this.#timeoutMs, firstBackoffMs: FIRST_BACKOFF_MS, signal: this.#closing.signal }
     return coordinator.call(limits, async (connection) => {
-      if (this.#isClosed) {
+      if (this.#closing.signal.aborted) {
         this.#cluster.closeLane(this.#lane)
         throw new ClientError('closed', 'the producer is closed')
       }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Env } from '../env.ts'
 import { NetError, type Connection, type NetListener } from '../network.ts'
+import { sleepFor } from '../retry.ts'
 import { sendIntoRoom } from './room-contract.ts'
 
 export interface NetworkSubject {
@@ -117,10 +118,6 @@ function pattern(bytes: number): Uint8Array {
   return made
 }
 
-function pause({ timers }: Env, delayMs: number): Promise<void> {
-  return new Promise((resolve) => void timers.after(delayMs, resolve))
-}
-
 async function failure(promise: Promise<unknown>): Promise<string> {
   const error = await promise.then(
     () => undefined,
@@ -183,18 +180,18 @@ function streamContract(check: Check): void {
   check('a receiver that pauses holds the sender up', async (subject) => {
     const pair = await connectPair(subject)
     pair.far.connection.pause()
-    await pause(subject.client, 5)
+    await sleepFor(subject.client.timers, 5)
     const before = pair.far.received
     const chunk = pattern(1 << 18)
     let sent = 0
     while (pair.near.connection.write([chunk])) {
       sent += chunk.byteLength
-      await pause(subject.client, 1)
+      await sleepFor(subject.client.timers, 1)
       assert.ok(sent < 1 << 28, 'the sender is never held up')
     }
     sent += chunk.byteLength
     assert.ok(pair.near.connection.pendingBytes > 0)
-    await pause(subject.client, 20)
+    await sleepFor(subject.client.timers, 20)
     assert.equal(pair.far.received, before, 'data while paused')
     assert.equal(pair.near.drains, 0)
     pair.far.connection.resume()
@@ -217,11 +214,11 @@ function streamContract(check: Check): void {
       })
     }
     assert.equal(taken, 0, 'called from within write')
-    await pause(subject.client, 20)
+    await sleepFor(subject.client.timers, 20)
     assert.ok(pair.near.connection.pendingBytes > 0 && taken < 3)
     pair.far.connection.resume()
     await pair.far.until(() => pair.far.received === 3 * whole.byteLength)
-    await pause(subject.client, 5)
+    await sleepFor(subject.client.timers, 5)
     assert.equal(taken, 3)
     assert.ok(Buffer.concat([whole, whole, whole]).equals(pair.far.bytes))
     pair.far.connection.pause()
@@ -229,7 +226,7 @@ function streamContract(check: Check): void {
     pair.near.connection.write([whole], () => taken++)
     pair.near.connection.destroy()
     await pair.near.until(() => pair.near.closes === 1)
-    await pause(subject.client, 5)
+    await sleepFor(subject.client.timers, 5)
     assert.equal(taken, 3, 'they were dropped, not taken')
     pair.far.connection.destroy()
     await pair.far.until(() => pair.far.closes === 1)

@@ -3,6 +3,7 @@
 // operations of admin requests, so that no two changes of a group's state overlap.
 
 import type { Timer } from '../../env/env.ts'
+import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import { UNSET_START_OFFSET } from '../../protocol/share-state-port.ts'
 import { GroupError } from '../group-batch.ts'
@@ -19,8 +20,7 @@ import {
 } from './state-partitions.ts'
 import { deleteState, initializeState, type TopicErrors, wholeTopic, writeToGroup } from './state-steps.ts'
 
-const RETRY_MS_MIN = 200
-const RETRY_MS_MAX = 10_000
+const BACKOFF = { firstMs: 200, maxMs: 10_000 }
 /** Operations of one group that run or wait. */
 const OPERATIONS_MAX = 1_000
 
@@ -31,7 +31,7 @@ export class StateKeeper {
   /** Set while the background work runs, or waits for its retry. */
   #isBusy = false
   #retry: Timer | undefined
-  #retryMs = RETRY_MS_MIN
+  #failures = 0
   #isStopped = false
   /** What was last found to need no work, so that a heartbeat need not look at every partition. */
   #settledAt: { readonly state: StatePartitions; readonly inputs: string } | undefined
@@ -43,7 +43,7 @@ export class StateKeeper {
 
   /** When the background work may have advanced; undefined if there is none. */
   get progressExpectedInMs(): number | undefined {
-    return this.#isBusy || this.#hasWork() ? this.#retryMs : undefined
+    return this.#isBusy || this.#hasWork() ? backoffMs(BACKOFF, this.#failures + 1) : undefined
   }
 
   /** Starts the background work, if there is any. Cheap enough for each heartbeat. */
@@ -94,20 +94,19 @@ export class StateKeeper {
       this.wake()
     }
     if (error === undefined) {
-      this.#retryMs = RETRY_MS_MIN
+      this.#failures = 0
       return resume()
     }
     const { groupId, host } = this.#group
-    const retryMs = Math.min(this.#retryMs * 2, RETRY_MS_MAX)
-    if (retryMs === RETRY_MS_MAX && this.#retryMs < retryMs) {
+    const delayMs = backoffMs(BACKOFF, ++this.#failures)
+    if (delayMs < BACKOFF.maxMs && backoffMs(BACKOFF, this.#failures + 1) === BACKOFF.maxMs) {
       host.env.log.warn('the state of a share group cannot be initialized or deleted; retrying', {
         event: 'group',
         group: groupId,
         reason: error.errorMessage ?? errorName(error.errorCode),
       })
     }
-    this.#retry = host.env.timers.after(this.#retryMs, resume)
-    this.#retryMs = retryMs
+    this.#retry = host.env.timers.after(delayMs, resume)
   }
 
   /** The first error, if any. A topic that fails does not hold up the others. */

@@ -65,7 +65,7 @@ export class OffsetCopier {
   #groups = new Map<string, GroupCopy>()
   readonly #lanes: readonly RequestLane[]
   #isCopying = false
-  #isClosed = false
+  readonly #closing = new AbortController()
 
   constructor(options: LinkOptions) {
     this.#options = options
@@ -124,7 +124,7 @@ export class OffsetCopier {
     this.#isCopying = true
     const workers = Array.from({ length: GROUPS_AT_ONCE }, async () => {
       for (const { of, group, offsets } of pending)
-        if (!this.#isClosed) await this.#copyGroup(of, group, offsets, timeoutMs)
+        if (!this.#closing.signal.aborted) await this.#copyGroup(of, group, offsets, timeoutMs)
     })
     // No write of this round may overlap the next round's.
     await Promise.allSettled(workers)
@@ -134,7 +134,7 @@ export class OffsetCopier {
 
   close(): void {
     for (const lane of this.#lanes) this.#options.destination.closeLane(lane)
-    this.#isClosed = true
+    this.#closing.abort()
   }
 
   /** An offset beyond the log end would make the group reset its position. */
@@ -223,7 +223,7 @@ export class OffsetCopier {
       const { topicId, generation } = owner.link
       return { topicId, generation, partition, offset, metadata }
     })
-    return coordinator.call({ timeoutMs, isCancelled: () => this.#isClosed }, async (connection) => {
+    return coordinator.call({ timeoutMs, signal: this.#closing.signal }, async (connection) => {
       const { results } = await connection.request(commitLinkedOffsets, () => ({ groupId, isShareGroup, offsets }))
       const codes = results.map(({ errorCode }) => errorCode)
       const transient = codes.find((code) => isRetriable(code))

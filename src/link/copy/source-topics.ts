@@ -1,8 +1,8 @@
 // The source's topics, and whether they are the ones that were linked.
 
 import { listTopics } from '../../client/admin/topics.ts'
-import { Backoff } from '../../client/client-env.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
+import { narrowJitter, poll } from '../../env/retry.ts'
 import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { LinkError, type LinkOptions } from '../link-types.ts'
@@ -44,17 +44,15 @@ export async function readSourceTopics(
 }
 
 /** The chosen topics by name, once their partitions have leaders or an election would be over. Throws KafkaError, RequestError. */
-export async function listLedTopics(source: Cluster, includesTopic: (name: string) => boolean): Promise<TopicInfo[]> {
-  const { clock } = source.env
-  const backoff = new Backoff(source.env, { firstMs: 100, maxMs: 1_000 })
-  for (let sinceMs: number | undefined; ; await backoff.wait()) {
-    const topics = (await listTopics(source)).filter(({ name, internal }) => !internal && includesTopic(name))
-    const isLed = topics.every(
-      ({ errorCode, partitions }) => !isRetriable(errorCode) && partitions.every(({ leader }) => leader >= 0),
-    )
-    sinceMs ??= clock.monotonicMs()
-    if (isLed || clock.monotonicMs() - sinceMs >= ELECTION_MS) return topics
-  }
+export function listLedTopics(source: Cluster, includesTopic: (name: string) => boolean): Promise<TopicInfo[]> {
+  const delay = { firstMs: 100, maxMs: 1_000, jitter: narrowJitter(source.env.random) }
+  const isLed = ({ errorCode, partitions }: TopicInfo): boolean =>
+    !isRetriable(errorCode) && partitions.every(({ leader }) => leader >= 0)
+  return poll(
+    source.env,
+    { delay, timeoutMs: ELECTION_MS, timeoutFrom: 'first-failure', until: (topics) => topics.every(isLed) },
+    async () => (await listTopics(source)).filter(({ name, internal }) => !internal && includesTopic(name)),
+  )
 }
 
 /** A topic that was linked without an id gets one when the source is upgraded. */

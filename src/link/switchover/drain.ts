@@ -2,8 +2,8 @@
 // promotion does not depend on any other process.
 
 import type { LinkProblem } from '../../base/link-report.ts'
-import { sleepBy } from '../../client/client-env.ts'
 import type { FoundOffset } from '../../client/partition-offsets.ts'
+import { Deadline, sleepFor } from '../../env/retry.ts'
 import { LinkRun } from '../link-run.ts'
 import { type LinkedTopic, type Obstacle, type PromoteOptions, PromotionRefused } from '../link-types.ts'
 import { groupsFailure, type SourceSample, stoppedObstacle } from './source-watch.ts'
@@ -58,7 +58,8 @@ export class Drain {
   async untilEqual(ends: readonly FoundOffset[]): Promise<void> {
     const { source, timeoutMs, onWaiting } = this.#options
     const { clock, timers } = source.env
-    let progress = { bytes: 0, obstacles: Infinity, atMs: clock.monotonicMs() }
+    const stalled = new Deadline(clock, Math.max(timeoutMs, TIMEOUT_MS_MIN))
+    let progress = { bytes: 0, obstacles: Infinity }
     for (let waitedMs = POLL_MS; ; waitedMs += POLL_MS) {
       if (this.#failure !== undefined) throw this.#failure.error
       const obstacles = ends.flatMap((end) => this.#obstacleOf(end) ?? [])
@@ -69,13 +70,12 @@ export class Drain {
         throw new PromotionRefused(final)
       const { bytes } = this.#run.copier.copied
       if (bytes > progress.bytes || obstacles.length < progress.obstacles || this.#run.isBusy) {
-        const fewest = Math.min(obstacles.length, progress.obstacles)
-        progress = { bytes, obstacles: fewest, atMs: clock.monotonicMs() }
+        progress = { bytes, obstacles: Math.min(obstacles.length, progress.obstacles) }
+        stalled.restart()
       }
-      if (clock.monotonicMs() - progress.atMs > Math.max(timeoutMs, TIMEOUT_MS_MIN))
-        throw new PromotionRefused(obstacles)
+      if (stalled.isExpired) throw new PromotionRefused(obstacles)
       if (waitedMs % NOTIFY_MS === 0) onWaiting?.(obstacles)
-      await sleepBy(timers, POLL_MS)
+      await sleepFor(timers, POLL_MS)
     }
   }
 

@@ -3,12 +3,12 @@
 import { isStoppedForGood, type PartitionLink } from '../../base/topic-link.ts'
 import { visibleText } from '../../base/visible-text.ts'
 import { type CommittedOfGroup, UNSTABLE_OFFSET } from '../../client/admin/all-offsets.ts'
-import { sleepBy } from '../../client/client-env.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import { Coordinator } from '../../client/coordinator.ts'
 import { describeGroupsAt } from '../../client/admin/group-descriptions.ts'
 import { findOffsets, type FoundOffset, keyOf } from '../../client/partition-offsets.ts'
 import { retrying } from '../../client/retrying.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { STOPPED_ADVICE } from '../copy/partition-copy.ts'
 import { COMPACTED_UNREAD } from '../copy/source-cursor.ts'
 import { readAllGroups } from '../copy/source-groups.ts'
@@ -53,7 +53,7 @@ export class SourceWatch {
     // Only the pauses count, because a sample takes longer with more groups and partitions.
     for (let waitedMs = 0; ;) {
       waitedMs += Math.max(quietMs, PAUSE_MS_MIN)
-      await sleepBy(timers, quietMs)
+      await sleepFor(timers, quietMs)
       const after = await this.sample()
       const changes = this.compare(before, after)
       const obstacles = changes.length > 0 ? changes : await this.#unfinishedReaders(after)

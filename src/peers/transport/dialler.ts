@@ -2,6 +2,7 @@
 // with each failure.
 
 import type { Timer } from '../../env/env.ts'
+import { backoffMs, wideJitter } from '../../env/retry.ts'
 import { OutgoingLink, type OutgoingOwner } from './outgoing-link.ts'
 import type { TransportContext } from './transport-context.ts'
 import type { Lane, PeerAddress } from './transport.ts'
@@ -23,7 +24,7 @@ export class Dialler {
   #attempt: OutgoingLink | undefined
   #timer: Timer | undefined
   #looking: Timer | undefined
-  #pauseMs = PAUSE_MS_MIN
+  #failures = 0
 
   constructor(
     context: TransportContext,
@@ -51,9 +52,8 @@ export class Dialler {
   later(): void {
     if (this.#attempt !== undefined || this.#timer !== undefined) return
     const { random, timers } = this.#context.env
-    const pauseMs = this.#pauseMs * (0.5 + random.float() / 2)
-    this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS_MAX)
-    this.#timer = timers.after(pauseMs, () => {
+    const backoff = { firstMs: PAUSE_MS_MIN, maxMs: PAUSE_MS_MAX, jitter: wideJitter(random) }
+    this.#timer = timers.after(backoffMs(backoff, ++this.#failures), () => {
       this.#timer = undefined
       this.#begin()
     })
@@ -69,7 +69,7 @@ export class Dialler {
 
   /** The next pause is a short one again. */
   resetPause(): void {
-    this.#pauseMs = PAUSE_MS_MIN
+    this.#failures = 0
   }
 
   /** The attempt has led to something. False: it was another link. */

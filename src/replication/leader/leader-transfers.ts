@@ -6,6 +6,7 @@ import { asNodeId } from '../../base/brand.ts'
 import type { Clock, Timer, Timers } from '../../env/env.ts'
 import type { RaftTiming } from '../../raft/raft.ts'
 import { Level } from '../../base/format-level.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -106,10 +107,7 @@ export class LeaderTransfers {
       }
     }
     const moves = Array.from({ length: AT_ONCE_MAX }, moveEach)
-    const { promise: timeUp, resolve } = Promise.withResolvers<void>()
-    const timer = this.#node.timers.after(withinMs, resolve)
-    await Promise.race([Promise.all(moves), timeUp])
-    timer.cancel()
+    await raceTimeout(this.#node.timers, Promise.all(moves), withinMs)
   }
 
   /** One group's leadership goes where it can, if it can; whether it did shows in the group. */

@@ -10,12 +10,13 @@
 
 import { asOffset, type LogId, type NodeId, type Offset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
-import type { Env, Logger, Timer } from '../../env/env.ts'
+import type { Env, Logger } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import type { InstallRequest } from '../../raft/messages.ts'
 import { summarizeBatches } from '../../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../../storage/store.ts'
 import { Level } from '../../base/format-level.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { defineRpc } from '../../peers/define-rpc.ts'
 import { binaryBody, emptyBody } from '../../peers/rpc-bodies.ts'
 import type { RpcTransport } from '../../peers/rpc.ts'
@@ -82,8 +83,7 @@ export class Healing {
   readonly #limiter = new Limiter(HEALING_MAX)
   /** Replicas that are healing or wait for it. */
   readonly #sick = new Set<RaftGroup>()
-  readonly #timers = new Set<Timer>()
-  #closed = false
+  readonly #closing = new AbortController()
 
   constructor(options: HealingOptions) {
     this.#options = options
@@ -96,7 +96,7 @@ export class Healing {
 
   /** The replica has damage: it is healed, however long that takes, where there are others. Idempotent. */
   heal(group: RaftGroup): void {
-    if (this.#closed || this.#sick.has(group)) return
+    if (this.#closing.signal.aborted || this.#sick.has(group)) return
     const { id, stored } = group
     const { log } = this.#options.env
     const range = { event: 'damage', log: id, from: stored.damage?.from, to: stored.damage?.to }
@@ -110,8 +110,7 @@ export class Healing {
   }
 
   close(): void {
-    this.#closed = true
-    for (const timer of this.#timers) timer.cancel()
+    this.#closing.abort()
     this.#sick.clear()
   }
 
@@ -124,7 +123,7 @@ export class Healing {
       const lacksSnapshot = group.needsSnapshot || isPassedBy(group)
       if (elsewhere && lacksSnapshot) await this.#askForSnapshot(group, leader)
       const further = elsewhere && (await this.#limited(() => this.#fetchRange(group, leader)))
-      if (!further || group.needsSnapshot) await this.#pause(RETRY_MS)
+      if (!further || group.needsSnapshot) await sleepFor(this.#options.env.timers, RETRY_MS, this.#closing.signal)
     }
     const isWhole = this.#isSick(group)
     this.#sick.delete(group)
@@ -220,16 +219,6 @@ export class Healing {
       if (error instanceof StoreError) return NOTHING
       throw error
     }
-  }
-
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#options.env.timers.after(ms, () => {
-        this.#timers.delete(timer)
-        resolve()
-      })
-      this.#timers.add(timer)
-    })
   }
 }
 

@@ -10,6 +10,7 @@ import type { MemberTable } from '../../peers/membership/membership.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Env } from '../../env/env.ts'
 import type { NetAddress } from '../../env/network.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { WrongClusterStop } from './wrong-cluster.ts'
 
 export interface ClusterGuardOptions {
@@ -54,7 +55,7 @@ export class ClusterGuard {
   async listen(): Promise<void> {
     const { env, membership, shards } = this.#options
     if (membership.peers.length >= shards) return
-    await new Promise<void>((resolve) => void env.timers.after(LISTEN_MS, resolve))
+    await sleepFor(env.timers, LISTEN_MS)
   }
 
   /** Where removed founders may run. While a founder is a member, its address is dialled anyway, and no cluster forms without it. */

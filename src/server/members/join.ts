@@ -14,6 +14,7 @@ import { reachFaultOf, unreachedText } from '../../peers/transport/unreached.ts'
 import type { Env } from '../../env/env.ts'
 import { type NetAddress, NetError, NO_ENCRYPTION, OTHER_KEY } from '../../env/network.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { ProtocolError } from '../../protocol/errors.ts'
 import type { Store } from '../../storage/store.ts'
 import { type ClusterOptions, foundersOf, raftAddressOf } from '../cluster-options.ts'
@@ -79,7 +80,7 @@ export async function joinCluster(options: ChronikOptions, cluster: ClusterOptio
     if (unusableRounds >= UNUSABLE_ROUNDS_MAX) throw refusal(reason)
     onWaiting(`it is waiting to join its cluster through ${reason}`)
     log.warn('the node is waiting to join its cluster', { reason })
-    await new Promise<void>((resolve) => void env.timers.after(RETRY_MS, resolve))
+    await sleepFor(env.timers, RETRY_MS)
   }
 }
 

@@ -7,6 +7,7 @@ import { FoundingDelay } from '../../peers/founding-delay.ts'
 import { Transport } from '../../peers/transport/transport.ts'
 import type { Env } from '../../env/env.ts'
 import { type NetAddress, NetError } from '../../env/network.ts'
+import { sleepFor } from '../../env/retry.ts'
 
 const LISTEN_MS = 700
 
@@ -39,7 +40,7 @@ export async function checkNobodyDials(
     if (error instanceof NetError) return
     throw error
   }
-  await new Promise<void>((resolve) => void env.timers.after(LISTEN_MS, resolve))
+  await sleepFor(env.timers, LISTEN_MS)
   await transport.close()
   if (delay.waitsFor === undefined) return
   throw new FormationError(`the data directory is empty, but ${delay.waitsFor}`)

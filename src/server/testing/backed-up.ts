@@ -17,6 +17,7 @@ import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.t
 import { batchesIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { readRange } from '../../backup/open-backup.ts'
+import { sleepFor } from '../../env/retry.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 interface Acknowledged {
@@ -106,7 +107,7 @@ export class BackedUp {
       } catch (error) {
         if (!(error instanceof ProduceError)) throw error
       }
-      await new Promise<void>((resolve) => void client.env.timers.after(20, resolve))
+      await sleepFor(client.env.timers, 20)
     }
     client.close()
   }

@@ -4,11 +4,11 @@ import { crc32c } from '../../base/crc32c.ts'
 import { listAll } from '../../backup/lists.ts'
 import { OpenBackup } from '../../backup/open-backup.ts'
 import { MemoryStore } from '../../backup/testing/memory-store.ts'
-import { sleepBy } from '../../client/client-env.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { FetchSession, type FetchPlace, placeKey } from '../../client/consumer/fetch-session.ts'
 import { findOffsets } from '../../client/partition-offsets.ts'
 import type { Env } from '../../env/env.ts'
+import { sleepFor } from '../../env/retry.ts'
 import type { ObjectStore } from '../../objects/object-store.ts'
 import { ATTRIBUTES_AT, baseOffsetAt, batchBytesAt, batchesIn, nextOffsetAt } from '../../records/batch-header.ts'
 import { isFillerAt } from '../../records/filler.ts'
@@ -44,7 +44,7 @@ class SlowStore extends MemoryStore {
   }
 
   override async get(...args: Parameters<MemoryStore['get']>): Promise<Uint8Array> {
-    await sleepBy(this.#env.timers, this.#getMs)
+    await sleepFor(this.#env.timers, this.#getMs)
     return super.get(...args)
   }
 }

@@ -4,6 +4,7 @@
 
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { Env, Timer } from '../../env/env.ts'
+import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DeliveryRange } from '../delivery/delivery-ranges.ts'
 import type { DeliveryWindow } from '../delivery/delivery-window.ts'
@@ -23,8 +24,7 @@ export interface DeadLetterWriterOptions {
   readonly onArchived: () => void
 }
 
-const RETRY_MS_MIN = 100
-const RETRY_MS_MAX = 5000
+const BACKOFF = { firstMs: 100, maxMs: 5000 }
 /** A batch travels between nodes on the connection that carries votes. */
 const BATCH_BYTES_MAX = 8 * 1024 * 1024
 
@@ -74,7 +74,7 @@ export class DeadLetterWriter {
       this.#isRunning = false
       return onArchived()
     }
-    const delayMs = Math.min(RETRY_MS_MIN * 2 ** this.#failures++, RETRY_MS_MAX)
+    const delayMs = backoffMs(BACKOFF, ++this.#failures)
     // The first attempts also fail while a leader is elected.
     if (this.#failures > 3) topics.warn(id, source.topic, error)
     this.#retry = env.timers.after(delayMs, () => {

@@ -7,6 +7,7 @@
 //   AVAILABLE → ARCHIVED                                the offset holds no record to deliver
 
 import { assert } from '../../base/assert.ts'
+import { backoffMs } from '../../env/retry.ts'
 import { AcknowledgeType } from '../../protocol/messages/share-acknowledge.ts'
 import {
   type DeliveryProgress,
@@ -264,8 +265,7 @@ export class DeliveryWindow {
   }
 
   #backoffMs(deliveryCount: number): number {
-    const { backoffMs, backoffMaxMs } = this.rules
-    return Math.min(backoffMs * 2 ** Math.min(Math.max(deliveryCount - 1, 0), 40), backoffMaxMs)
+    return backoffMs({ firstMs: this.rules.backoffMs, maxMs: this.rules.backoffMaxMs }, deliveryCount)
   }
 
   #due(dueMs: number): number {

@@ -4,6 +4,7 @@
 import { assert } from '../../base/assert.ts'
 import type { GroupConfigs } from '../../base/config/group-configs.ts'
 import type { Env, Timer } from '../../env/env.ts'
+import { backoffMs } from '../../env/retry.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { DeadLetterTopics } from '../dead-letters/dead-letter-topics.ts'
 import { DeadLetterWriter } from '../dead-letters/dead-letter-writer.ts'
@@ -48,9 +49,8 @@ interface Loaded {
   reader: ShareReader
 }
 
-const LOAD_RETRY_MS = 200
-/** While the group has no state for the partition, the delay doubles up to this. Members are assigned only partitions with state. */
-const NO_STATE_RETRY_MS_MAX = 5000
+/** The delay grows only while the group has no state for the partition. Members are assigned only partitions with state. */
+const LOAD_BACKOFF = { firstMs: 200, maxMs: 5000 }
 /** An idle share partition learns within this time that its state was reset or deleted. */
 const VERIFY_INTERVAL_MS = 10_000
 /** Batches without anything to deliver that one fetch passes before it yields to the event loop. */
@@ -72,7 +72,7 @@ export class SharePartition {
   #loaded: Loaded | undefined
   #isLoading = false
   #loadProblem = SHARE_SUCCESS
-  #loadRetryMs = LOAD_RETRY_MS
+  #loadFailures = 0
   #sessions = 0
   #verifiedMs = 0
   #wakeTimer: Timer | undefined
@@ -279,9 +279,9 @@ export class SharePartition {
       if (this.#closed) return
       if ('stateEpoch' in result) return this.#activate(result)
       const isStillMissing = result === NO_SHARE_STATE && this.#loadProblem === NO_SHARE_STATE
-      this.#loadRetryMs = isStillMissing ? Math.min(2 * this.#loadRetryMs, NO_STATE_RETRY_MS_MAX) : LOAD_RETRY_MS
+      this.#loadFailures = isStillMissing ? this.#loadFailures + 1 : 1
       this.#loadProblem = result
-      this.#timer = env.timers.after(this.#loadRetryMs, () => {
+      this.#timer = env.timers.after(backoffMs(LOAD_BACKOFF, this.#loadFailures), () => {
         this.#isLoading = false
         if (this.#waiters.size > 0) this.load()
         else this.#closeIfUnused()

@@ -5,6 +5,7 @@ import type { LogId } from '../../base/brand.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import { Turns } from '../../env/turns.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
 import { StoreError } from '../../storage/store.ts'
@@ -136,10 +137,7 @@ export class Copying {
     for (const { writer } of this.#led.values()) writer.stop()
     this.#repair.close()
     this.#budget.close()
-    const { promise: late, resolve } = Promise.withResolvers<void>()
-    const timer = this.#options.env.timers.after(CLOSE_MS, resolve)
-    await Promise.race([Promise.all(this.#running), late])
-    timer.cancel()
+    await raceTimeout(this.#options.env.timers, Promise.all(this.#running), CLOSE_MS)
     this.#disposal.close()
   }
 

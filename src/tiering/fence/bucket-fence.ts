@@ -13,6 +13,7 @@ import type { Metrics } from '../../base/metrics/registry.ts'
 import { DiskError } from '../../env/disk.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { objectProblem } from '../verify-object.ts'
 import type { DirectoryMark } from './directory-mark.ts'
@@ -196,7 +197,7 @@ export class BucketFence {
 
   #pause(): Promise<void> {
     const { env, renewMs } = this.#options
-    return new Promise((resolve) => env.timers.after(renewMs / POLLS_PER_INTERVAL, resolve))
+    return sleepFor(env.timers, renewMs / POLLS_PER_INTERVAL)
   }
 
   #tickAfter(ms: number): void {

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Metrics } from '../../base/metrics/registry.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { ObjectStoreError } from '../../objects/object-store.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
 import { CacheFiles } from './cache-files.ts'
@@ -28,7 +29,7 @@ function opened({ memoryParts = 8, diskParts = 20, requestsMax = 2, getMs = 100 
   const running = { now: 0, most: 0 }
   store.plan = async () => {
     running.most = Math.max(running.most, ++running.now)
-    await new Promise<void>((resolve) => void env.timers.after(getMs, resolve))
+    await sleepFor(env.timers, getMs)
     running.now--
     return undefined
   }

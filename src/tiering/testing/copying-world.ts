@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict'
 import { asLogId, asOffset } from '../../base/brand.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { Prng } from '../../env/sim/prng.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
@@ -97,7 +98,7 @@ export class CopyingWorld {
     if (!this.#isCalm && this.#random.chance(0.15)) this.#disturb()
     if (this.#random.chance(0.5)) return
     const ms = this.#random.below(this.#isCalm ? 10 : 3000)
-    await new Promise<void>((resolve) => void this.#time.timers.after(ms, resolve))
+    await sleepFor(this.#time.timers, ms)
   }
 
   async #planned(): Promise<Planned | undefined> {

@@ -1,10 +1,10 @@
 // A client process that sends single requests. Retries and protocol state are left to the workloads, so that they know the outcome of
 // every attempt and share no logic with the code under test.
 
-import { sleepBy } from '../../../src/client/client-env.ts'
 import { isTransient, RequestError } from '../../../src/client/client-error.ts'
 import { Cluster, type RequestLane } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'
+import { sleepFor } from '../../../src/env/retry.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { SimHost } from '../../../src/env/sim/sim-host.ts'
 import { errorName, type ErrorName, isRetriable } from '../../../src/protocol/error-codes.ts'
@@ -75,7 +75,7 @@ export class Client {
   }
 
   sleep(ms: number): Promise<void> {
-    return sleepBy(this.env.timers, ms)
+    return sleepFor(this.env.timers, ms)
   }
 
   backOff(): Promise<void> {

@@ -1,7 +1,7 @@
 // The REST API of each simulated node, without HTTP. Schema workers take virtual time here, so that faults can strike during a check.
 
-import { sleepBy } from '../../../../src/client/client-env.ts'
 import type { Env } from '../../../../src/env/env.ts'
+import { sleepFor } from '../../../../src/env/retry.ts'
 import type { Workers } from '../../../../src/env/workers.ts'
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { RegistryHttpRequest } from '../../../../src/schema-registry/rest/api.ts'
@@ -90,7 +90,7 @@ function slowWorkers(world: WorkloadWorld, env: Env, nodeId: number): Workers {
         async run(...job) {
           world.reach('check', nodeId)
           const isSlow = world.isFaulty && chance.chance(0.02)
-          await sleepBy(env.timers, isSlow ? chance.between(50, 600) : chance.between(1, 4))
+          await sleepFor(env.timers, isSlow ? chance.between(50, 600) : chance.between(1, 4))
           return thread.run(...job)
         },
       }

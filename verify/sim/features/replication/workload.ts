@@ -5,11 +5,11 @@ import type { Env } from '../../../../src/env/env.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Simulation } from '../../../../src/env/sim/simulation.ts'
 import { Cluster } from '../../../../src/client/cluster.ts'
-import { sleepBy } from '../../../../src/client/client-env.ts'
 import type { CallOutcome } from '../../../../src/chaos/history/history.ts'
 import { Recorder } from '../../../../src/chaos/history/recorder.ts'
 import { KafkaError, RequestError } from '../../../../src/client/client-error.ts'
 import { FIRST_RELEASE } from '../../../../harness/released/releases.ts'
+import { sleepFor } from '../../../../src/env/retry.ts'
 import type { TieringPlan } from '../../cluster/bucket.ts'
 import type { Written } from './clients/compacted-topic.ts'
 import { ContentMaker } from './clients/record-content.ts'
@@ -170,7 +170,7 @@ export function pause({ world, env }: Client, ms: number): Promise<void> {
   // Nobody sleeps far into the time in which all must get something done.
   const longest = Math.max(ms, LEISURE_MS_MAX)
   const leisurely = Math.min(ms * world.plan.leisure, longest)
-  return sleepBy(env.timers, world.phase === 'working' ? leisurely : ms)
+  return sleepFor(env.timers, world.phase === 'working' ? leisurely : ms)
 }
 
 export interface Attempt<T> {
