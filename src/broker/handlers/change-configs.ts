@@ -1,0 +1,40 @@
+// What AlterConfigs and IncrementalAlterConfigs share: authorization per resource, the audit log, and the response.
+
+import { type ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
+import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
+import type { alterConfigs } from '../../protocol/messages/alter-configs.ts'
+import type { RequestContext } from '../handler.ts'
+import type { Services } from '../services.ts'
+import { forAllowed } from './allowed.ts'
+import { alterConfigsRefusal } from './config-rights.ts'
+import { logConfigChange } from './log-change.ts'
+
+type Request = RequestOf<typeof alterConfigs>
+type Response = ResponseInputOf<typeof alterConfigs>
+type Resource = Request['resources'][number]
+type Result = Response['responses'][number]
+
+export async function changeConfigs<Changed extends Resource>(
+  services: Services,
+  context: RequestContext,
+  { resources, validateOnly }: { readonly resources: readonly Changed[]; readonly validateOnly: boolean },
+  change: (allowed: readonly Changed[], options: { readonly validateOnly: boolean }) => Promise<readonly Result[]>,
+): Promise<Response> {
+  const results = await forAllowed(resources, {
+    refusalOf: (resource) => {
+      const error = alterConfigsRefusal(services.authorizer, context, resource)
+      return error === undefined ? undefined : refused(resource, error)
+    },
+    act: (allowed) => change(allowed, { validateOnly }),
+  })
+  if (!validateOnly) logConfigChange(services, context, resources, results)
+  return { throttleTimeMs: 0, responses: results }
+}
+
+export function unchangedConfigs({ resources }: Request, error: ErrorCode): Response {
+  return { throttleTimeMs: 0, responses: resources.map((resource) => refused(resource, error)) }
+}
+
+function refused({ resourceType, resourceName }: Resource, errorCode: ErrorCode): Result {
+  return { errorCode, errorMessage: errorMessage(errorCode), resourceType, resourceName }
+}
