@@ -14,15 +14,15 @@ import type { StableRecords } from './transactions/stable-records.ts'
 import { readAnywhere, seekAnywhere } from './whole-log.ts'
 
 export const LATEST_TIMESTAMP = -1
-export const EARLIEST_TIMESTAMP = -2
+const EARLIEST_TIMESTAMP = -2
 /** KIP-734 */
 export const MAX_TIMESTAMP = -3
 /** KIP-405: the first offset on this node's own disk. */
-export const EARLIEST_LOCAL_TIMESTAMP = -4
+const EARLIEST_LOCAL_TIMESTAMP = -4
 /** KIP-1005: the last offset in tiered storage. */
-export const LATEST_TIERED_TIMESTAMP = -5
+const LATEST_TIERED_TIMESTAMP = -5
 /** KIP-1023: the first offset that is not in tiered storage yet. */
-export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6
+const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6
 
 export interface ListOffsetRequest {
   /** Milliseconds, or one of the constants above. */

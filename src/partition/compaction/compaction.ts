@@ -255,7 +255,7 @@ async function rewriteGroup(
   }
 }
 
-export function compactBatch(
+function compactBatch(
   chunk: Uint8Array,
   at: number,
   newest: NewestOffsets,

@@ -3,7 +3,7 @@
 
 import { asOffset, type Offset } from '../../base/brand.ts'
 
-export const NO_MARKER = asOffset(-1)
+const NO_MARKER = asOffset(-1)
 
 export interface OpenTransaction {
   readonly producerId: number
