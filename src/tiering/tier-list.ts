@@ -1,5 +1,6 @@
 // The segments that the bucket has of one partition, in their order, whatever objects list them.
 
+import { partitionPoint } from '../base/binary-search.ts'
 import type { Offset } from '../base/brand.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import { decodeManifest, decodePage } from './manifest-codec.ts'
@@ -140,12 +141,6 @@ class PagedList implements TierList {
 }
 
 function* above(segments: readonly TieredSegment[], offset: Offset): Iterable<TieredSegment> {
-  let low = 0
-  let high = segments.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (segments[middle]!.to <= offset) low = middle + 1
-    else high = middle
-  }
-  for (let i = low; i < segments.length; i++) yield segments[i]!
+  const first = partitionPoint(segments.length, (i) => segments[i]!.to <= offset)
+  for (let i = first; i < segments.length; i++) yield segments[i]!
 }

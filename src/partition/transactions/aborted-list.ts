@@ -1,6 +1,7 @@
 // The aborted transactions of one replica, in the order of their markers. They are kept in `.txnindex` files of a bounded size; memory
 // holds a summary of each, the entries that are not saved yet, and the files that were read last.
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { crc32c } from '../../base/crc32c.ts'
@@ -130,15 +131,9 @@ export class AbortedList {
   }
 
   #overlapping(from: Offset, to: Offset): IndexFile[] {
-    let low = 0
-    let high = this.#files.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#files[middle]!.lastMarker < from) low = middle + 1
-      else high = middle
-    }
+    const first = partitionPoint(this.#files.length, (i) => this.#files[i]!.lastMarker < from)
     const files: IndexFile[] = []
-    for (let i = low; i < this.#files.length; i++) {
+    for (let i = first; i < this.#files.length; i++) {
       const file = this.#files[i]!
       if (file.firstOffsetMin < to) files.push(file)
       if (file.lastStableOffset >= to) break

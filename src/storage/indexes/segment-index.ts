@@ -3,6 +3,7 @@
 // a scan of the segment can rebuild: nothing but speed depends on them, and every entry is checked against the batch it
 // points to when it is used (law R3).
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import type { Offset } from '../../base/brand.ts'
 import { int32At, int64At, putInt32, putInt64, type BatchSummary } from '../../records/batch-header.ts'
 
@@ -234,12 +235,5 @@ export class SegmentIndex {
 
 /** Index of the last element ≤ `value` of an ascending array, or -1. */
 function lastAtMost(values: readonly number[], value: number): number {
-  let low = 0
-  let high = values.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (values[middle]! <= value) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return partitionPoint(values.length, (i) => values[i]! <= value) - 1
 }

@@ -1,5 +1,6 @@
 // Reads of one log: from memory at once, otherwise from a segment file; timestamps; the list of segments as accepted.
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { baseOffsetAt, batchBytesAt, batchesIn, lastOffsetAt, leaderEpochAt } from '../../records/batch-header.ts'
 import { fillerBatch, isFillerAt } from '../../records/filler.ts'
@@ -334,14 +335,7 @@ function checkEpochs(log: Log, read: StoredBytes): void {
 }
 
 function segmentAt(segments: readonly SegmentState[], offset: Offset): SegmentState | undefined {
-  let low = 0
-  let high = segments.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (segments[middle]!.endOffset <= offset) low = middle + 1
-    else high = middle
-  }
-  return segments[low]
+  return segments[partitionPoint(segments.length, (i) => segments[i]!.endOffset <= offset)]
 }
 
 function segmentsInFiles({ state, localStart, cleanBelow }: Log): SegmentState[] {

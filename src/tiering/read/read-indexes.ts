@@ -1,5 +1,6 @@
 // The offset, time and transaction indexes of tiered segments, fetched with their extras and cached for all partitions of a node.
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import type { Offset } from '../../base/brand.ts'
 import { int32At, int64At } from '../../records/batch-header.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
@@ -68,14 +69,7 @@ export class TieredIndex {
 
 /** How many entries there are at the beginning for which `isBefore` is true. */
 function entriesBefore({ length }: Uint8Array, entryBytes: number, isBefore: (at: number) => boolean): number {
-  let low = 0
-  let high = Math.floor(length / entryBytes)
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (isBefore(middle * entryBytes)) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(Math.floor(length / entryBytes), (i) => isBefore(i * entryBytes))
 }
 
 export class TieredIndexes {
