@@ -1,8 +1,8 @@
 // Questions to the node that served this page. Where it wants a login, the person is asked for one.
 
 import { API_PATH, CONSOLE_HEADER, NAME_IN_QUERY } from '../../src/admin/api-path.ts'
-import type { AnswerOf, BodyOf, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
-import type { Operations } from '../../src/admin/api/operations.ts'
+import type { AnswerOf, BodyOf, Method, ParamsOf, QueryOf } from '../../src/admin/api/operation.ts'
+import type { OperationAt, PathOf } from '../../src/admin/api/operations.ts'
 import { Cell } from '../live/cell.ts'
 import { REGISTRY_PATH } from './registry.ts'
 
@@ -25,13 +25,8 @@ export function invalidInput(message: string): ApiError {
   return new ApiError(400, 'BAD_REQUEST', message)
 }
 
-type Every = Operations[keyof Operations]
-type Method = Every['method']
-type PathOf<M extends Method> = Extract<Every, { method: M }>['path']
-type At<M extends Method, Path extends string> = Extract<Every, { method: M; path: Path }>
-
 /** What the path names is filled in, all else is the query; what is empty is left out. */
-export type Asked<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<At<'GET', Path>>
+export type Asked<Path extends PathOf<'GET'>> = ParamsOf<Path> & QueryOf<OperationAt<'GET', Path>>
 type Values = Readonly<Record<string, unknown>>
 
 export class Api {
@@ -57,22 +52,22 @@ export class Api {
     path: Path,
     asked: Asked<Path>,
     signal?: AbortSignal,
-  ): Promise<AnswerOf<At<'GET', Path>>> {
+  ): Promise<AnswerOf<OperationAt<'GET', Path>>> {
     const { target, others } = filled(path, asked as Values)
     const answer = await this.ask('GET', withQuery(target, others), undefined, signal)
-    return (await answer.json()) as AnswerOf<At<'GET', Path>>
+    return (await answer.json()) as AnswerOf<OperationAt<'GET', Path>>
   }
 
   /** Changes something. What the path names is filled in, all else is the body. What has no answer, such as a deletion, gives undefined. */
   async send<M extends Exclude<Method, 'GET'>, Path extends PathOf<M>>(
     method: M,
     path: Path,
-    asked: ParamsOf<Path> & BodyOf<At<M, Path>>,
-  ): Promise<AnswerOf<At<M, Path>>> {
+    asked: ParamsOf<Path> & BodyOf<OperationAt<M, Path>>,
+  ): Promise<AnswerOf<OperationAt<M, Path>>> {
     const { target, others } = filled(path, asked as Values)
     const body = Object.keys(others).length === 0 ? undefined : others
     const answer = await this.ask(method, target, body)
-    return (answer.status === 204 ? undefined : await answer.json()) as AnswerOf<At<M, Path>>
+    return (answer.status === 204 ? undefined : await answer.json()) as AnswerOf<OperationAt<M, Path>>
   }
 
   /** Reads from the schema registry. */

@@ -39,12 +39,12 @@ export class NodeKafkaAccess implements KafkaAccess {
   }
 
   get here(): Here {
-    const { env, admin, losses, cleaner, watching, reports, registry } = this.#options
+    const { env, admin, controller, losses, cleaner, watching, reports, registry } = this.#options
     const { timers } = env
     const { watch, feed } = watching
     const scans = this.#scans
-    const links = new LinkedTopics(this.#options.controller, env.clock)
-    return { links, admin, losses, cleaner, timers, kafka: this, watch, feed, reports, scans, registry }
+    const links = new LinkedTopics(controller, env.clock)
+    return { links, admin, controller, losses, cleaner, timers, kafka: this, watch, feed, reports, scans, registry }
   }
 
   get cluster(): Cluster {

@@ -2,6 +2,7 @@
 
 import type { Cluster } from '../../client/cluster.ts'
 import type { Producer } from '../../client/producer/producer.ts'
+import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import type { Timers } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import type { NetAddress } from '../../env/network.ts'
@@ -20,6 +21,8 @@ import type { QuotaMeter } from './quota-meter.ts'
 
 export interface Here {
   readonly admin: ClusterAdmin
+  /** The metadata, and a method for every controller command. */
+  readonly controller: MetadataView
   /** There before everything else: what it is for may keep the node from starting. */
   readonly losses: LossAdmin
   readonly timers: Timers
@@ -71,6 +74,9 @@ export function hereBeforeServing(there: Pick<Here, 'losses' | 'timers'>, reason
     losses,
     timers,
     get admin() {
+      return refuse()
+    },
+    get controller() {
       return refuse()
     },
     get cleaner() {

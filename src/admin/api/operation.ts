@@ -109,7 +109,11 @@ export type QueryOf<O extends Operation> = O extends { query: infer Schema exten
 
 /** The body as a caller writes it: what has a default may be left out. */
 export type BodyOf<O extends Operation> = O extends { body: infer Schema extends z.ZodMiniType }
-  ? Frozen<{ [K in keyof z.input<Schema>]: z.output<Schema>[K & keyof z.output<Schema>] }>
+  ? Frozen<{
+      [K in keyof z.input<Schema>]:
+        | z.output<Schema>[K & keyof z.output<Schema>]
+        | Extract<z.input<Schema>[K], undefined>
+    }>
   : unknown
 
 type ValueOf<Schema> = Schema extends z.ZodMiniType ? z.output<Schema> : undefined

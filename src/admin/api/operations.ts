@@ -1,5 +1,6 @@
 // The one table of what the HTTP API can do.
 
+import type { Method } from './operation.ts'
 import { chaosOperations } from './operations/chaos.ts'
 import { clusterOperations } from './operations/cluster.ts'
 import { descriptionOperations } from './operations/description.ts'
@@ -34,3 +35,8 @@ export const operations = {
 
 export type Operations = typeof operations
 export type OperationName = keyof Operations
+
+/** Clients name an operation by its method and path, so that they import only types. */
+type AnyOperation = Operations[OperationName]
+export type PathOf<M extends Method> = Extract<AnyOperation, { method: M }>['path']
+export type OperationAt<M extends Method, Path extends string> = Extract<AnyOperation, { method: M; path: Path }>

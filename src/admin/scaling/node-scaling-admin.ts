@@ -4,10 +4,10 @@ import type { NodeId } from '../../base/brand.ts'
 import { proposeBalance, REASSIGNMENTS_PER_BATCH, submitMoves } from '../../controller/balance/proposal.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import {
-  membershipOf,
   type MovingPartition,
   movingPartitions,
   nodeIdsOf,
+  votingNodes,
   without,
 } from '../../controller/reassignment/membership.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -42,11 +42,9 @@ export class NodeScalingAdmin implements ScalingAdmin {
 
   async reassign(request: ReassignRequest): Promise<AdminResult<{ replicas: number[] }>> {
     const { controller } = this.#parts
-    const before = controller.image.topics.get(request.topic)?.partitions[request.partition]
+    const replicas = votingNodes(controller.image, request)
     const [result] = await controller.alterReassignments([request])
-    if (result!.errorCode !== ErrorCode.NONE) return refusedBy(result!)
-    const replicas = before === undefined ? [] : nodeIdsOf(membershipOf(before).voters)
-    return { ok: true, value: { replicas } }
+    return result!.errorCode === ErrorCode.NONE ? { ok: true, value: { replicas } } : refusedBy(result!)
   }
 
   async cancelReassignments(

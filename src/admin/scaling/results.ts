@@ -1,8 +1,9 @@
 // The controller's results as the results of an operator's request.
 
-import type { CommandResult } from '../../controller/commands.ts'
+import { type CommandResult, isUndecided } from '../../controller/commands.ts'
 import { ErrorCode, errorName } from '../../protocol/error-codes.ts'
 import type { AdminError, AdminErrorCode } from '../cluster-admin.ts'
+import { ApiError } from '../errors.ts'
 
 export interface AdminRefusal {
   readonly ok: false
@@ -42,4 +43,11 @@ export function refusedAbout(topic: string, result: CommandResult, mayName: (top
 /** Any other error leaves the outcome unknown. */
 export function refusedBy({ errorCode, errorMessage }: CommandResult): AdminRefusal {
   return refused(CODES[errorCode] ?? 'TIMED_OUT', errorMessage ?? `error ${errorCode}`)
+}
+
+/** For HTTP handlers: throws ApiError unless the command succeeded. A definite refusal without an admin error code keeps Kafka's. */
+export function requireDone(result: CommandResult): void {
+  if (result.errorCode === ErrorCode.NONE) return
+  const { code, message } = refusedBy(result).error
+  throw new ApiError(code === 'TIMED_OUT' && !isUndecided(result) ? errorName(result.errorCode) : code, message)
 }

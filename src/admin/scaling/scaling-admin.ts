@@ -39,6 +39,7 @@ export interface RemovalOptions extends NamingOptions {
 /** A change resolves once the controller has recorded the intent, and is safe to repeat. */
 export interface ScalingAdmin {
   reassignments(): Promise<Reassignments>
+  /** Only for programs that embed a node: the HTTP handler calls the controller itself. */
   reassign(request: ReassignRequest): Promise<AdminResult<Answer<'reassign'>>>
   cancelReassignments(
     filter: PartitionFilter,

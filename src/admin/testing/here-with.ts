@@ -13,6 +13,9 @@ import type { Feed } from '../watch/feed.ts'
 export function hereWith(admin: ClusterAdmin, losses?: LossAdmin, cleaner?: Here['cleaner']): Promise<Here> {
   return Promise.resolve({
     admin,
+    get controller(): Here['controller'] {
+      return assert.fail('the test asks for something that takes a controller')
+    },
     get losses(): LossAdmin {
       return losses ?? assert.fail('the test asks for losses')
     },

@@ -1,7 +1,6 @@
 // `chronik cluster balance`: shows the moves that would balance the cluster, and carries them out.
 
 import { Command } from 'commander'
-import type { BalanceReport } from '../../admin/scaling/scaling-admin.ts'
 import { usage } from '../../base/failure.ts'
 import { AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
 import { balanceText } from '../scaling/moves-text.ts'
@@ -31,9 +30,7 @@ export function balance(world: () => AdminWorld): Command {
       const moving = new Moving(here, client, given)
       const limit = limitOf(given)
       await moving.applyThrottle()
-      const plan = await (execute
-        ? client.change<BalanceReport>('balance', { limit })
-        : client.query<BalanceReport>('balance', { limit }))
+      const plan = await (execute ? client.change('balance', { limit }) : client.query('balance', { limit }))
       await here.output.write(given.json === true ? `${JSON.stringify(plan)}\n` : balanceText(plan))
       // An empty plan may follow an interrupted run, whose moves are still to be waited for.
       if (execute && given.wait === true) await moving.waitForMoves()

@@ -1,7 +1,7 @@
 // `chronik cluster reassign` moves one partition; `chronik cluster reassignments` lists, throttles and cancels the moves in progress.
 
 import { Command } from 'commander'
-import type { PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
+import type { PartitionFilter } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import { AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
@@ -26,7 +26,7 @@ export function reassign(world: () => AdminWorld): Command {
       const moving = new Moving(here, client, given)
       await moving.applyThrottle()
       const request = { topic, partition, replicas: target }
-      const { replicas } = await client.change<{ replicas: number[] }>('reassign', request)
+      const { replicas } = await client.change('reassign', request)
       if (given.wait === true) {
         await moving.waitForMoves({ topic, partition })
         await expectReplicas(client, request)
@@ -78,8 +78,7 @@ export function reassignments(world: () => AdminWorld): Command {
       const client = await AdminClient.open(here, given)
       const moving = new Moving(here, client, given)
       await moving.applyThrottle()
-      const done =
-        given.cancel === true ? await client.change<{ cancelled: number }>('cancel-reassignments', filter) : undefined
+      const done = given.cancel === true ? await client.change('cancel-reassignments', filter) : undefined
       if (given.wait === true) await moving.waitForMoves(filter)
       if (done === undefined) await list(here, client, filter, given)
       else if (given.json === true) await here.output.write(`${JSON.stringify(done)}\n`)
@@ -94,7 +93,7 @@ async function list(
   given: ListGiven,
 ): Promise<void> {
   const limit = limitOf(topic === undefined ? given : { all: true })
-  const all = await client.query<Reassignments>('reassignments', { topic, limit })
+  const all = await client.query('reassignments', { topic, limit })
   const { progress } = all
   const moves = all.moves.filter((move) => (partition ?? move.partition) === move.partition)
   if (given.json === true) return output.write(`${JSON.stringify({ progress, moves })}\n`)

@@ -3,7 +3,7 @@
 
 import { Command } from 'commander'
 import type { ClusterStatus } from '../../admin/cluster-status.ts'
-import type { RemovalReport, RemovalState } from '../../admin/scaling/scaling-admin.ts'
+import type { RemovalReport } from '../../admin/scaling/scaling-admin.ts'
 import { Failure } from '../../base/failure.ts'
 import { wholeNumber } from '../../base/given-values.ts'
 import { AdminClient, type AdminWorld, NobodyAnswers, withAdminAccess } from '../connect/admin-client.ts'
@@ -48,17 +48,13 @@ export function remove(world: () => AdminWorld): Command {
       const isText = given.json !== true
       const print = (value: unknown): Promise<void> => here.output.write(`${JSON.stringify(value)}\n`)
       if (given.undo === true && given.dryRun !== true) {
-        const done = await client.change<RemovalState>('remove', { node, machine: given.machine, undo: true })
+        const done = await client.change('remove', { node, machine: given.machine, undo: true })
         if (!isText) return print({ node, ...done })
         return here.say(
           `${subject} stays in the cluster; replicas that have moved stay where they are, and moves away from a node that is down continue`,
         )
       }
-      const found = await client.query<RemovalReport>('removal', {
-        node,
-        machine: given.machine?.toString(),
-        limit: limitOf(given),
-      })
+      const found = await client.query('removal', { node, machine: given.machine?.toString(), limit: limitOf(given) })
       if (given.undo === true) {
         if (found.state === 'removed') throw new Failure(`${subject} has been removed`)
         moving.checkAuthorized(found, { setsThrottle: false })
@@ -123,13 +119,13 @@ async function carryOut(run: Run, found: RemovalReport): Promise<RemovalReport['
   const subject = subjectOf(node, given)
   client.addFallbacks(status)
   await moving.applyThrottle()
-  const { state } = await client.change<RemovalState>('remove', { node, machine: given.machine })
+  const { state } = await client.change('remove', { node, machine: given.machine })
   if (state === 'removed' || given.wait !== true) return state
   const undo = suggested(here, given, `cluster remove --undo${given.machine === true ? ' --machine' : ''}`, `${node}`)
   here.say(`removing ${subject}; the removal continues if you interrupt this command, and ${undo} cancels it`)
   let pollsAsMember = 0
   const check = async (): Promise<string | undefined> => {
-    const now = await client.query<RemovalReport>(
+    const now = await client.query(
       'removal',
       { node, machine: given.machine?.toString(), waitMs: REQUEST_WAIT_MS, limit: 0 },
       { once: true },

@@ -23,7 +23,7 @@ export function upgrade(world: () => AdminWorld): Command {
     .action(async (given: UpgradeGiven) => {
       const here = world()
       const dryRun = given.dryRun === true
-      const done = await (await AdminClient.open(here, given)).change<UpgradeDone>('upgrade', { dryRun })
+      const done = await (await AdminClient.open(here, given)).change('upgrade', { dryRun })
       if (given.json === true) await here.output.write(`${JSON.stringify(done)}\n`)
       else here.say(textOf(done, dryRun))
     })

@@ -1,7 +1,6 @@
 // `chronik cluster`: looks at a cluster, moves its leaderships and partitions, and removes nodes, over HTTP.
 
 import { Command } from 'commander'
-import type { DrainAccepted, TransferDone } from '../../admin/cluster-admin.ts'
 import type { PartitionRow } from '../../admin/cluster-status.ts'
 import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
 import { plural } from '../terminal/amounts.ts'
@@ -87,7 +86,7 @@ function transferLeader(world: World): Command {
       // Without --to, a second transfer would move the leadership on.
       const isRepeatable = given.to !== undefined
       const request = { topic, partition, ...to }
-      const done = await client.change<TransferDone>('transfer-leader', request, { isRepeatable })
+      const done = await client.change('transfer-leader', request, { isRepeatable })
       if (given.json === true) return here.output.write(`${JSON.stringify(done)}\n`)
       here.say(`node ${done.leader} leads ${topic}-${partition} in epoch ${done.leaderEpoch}`)
     })
@@ -122,7 +121,7 @@ function drain(world: World): Command {
       const undo = given.undo === true
       const waitMs = positive(given.waitSeconds ?? `${WAIT_DEFAULT_S}`, '--wait-seconds') * 1000
       const client = await AdminClient.open(here, given)
-      const { leaderships } = await client.change<DrainAccepted>('drain', { node, undo })
+      const { leaderships } = await client.change('drain', { node, undo })
       const whole = await client.status()
       client.addFallbacks(whole)
       const target = drainTargetOf(whole, node)

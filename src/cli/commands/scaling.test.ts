@@ -15,6 +15,7 @@ import type { Env } from '../../env/env.ts'
 import { Limiter } from '../../env/limiter.ts'
 import { NetError } from '../../env/network.ts'
 import { AclOperation } from '../../security/rights.ts'
+import { Moves } from '../../server/testing/moves.ts'
 import { SimCluster } from '../../server/testing/sim-cluster.ts'
 import { HTTP_ENVIRONMENT } from '../connect/access-variables.ts'
 import type { AdminWorld, CallHttp } from '../connect/admin-client.ts'
@@ -26,6 +27,7 @@ import { command } from './cluster.ts'
 const LONG = { skip: process.env['EXHAUSTIVE_TESTS'] === undefined }
 
 let cluster: SimCluster
+let observed: Moves
 let env: Env
 let shell: SimCommands
 let hiddenTopic: string | undefined
@@ -34,7 +36,9 @@ const may = (operation: AclOperation, ...asked: unknown[]): boolean =>
   operation !== deniedOperation && (hiddenTopic === undefined || !asked.includes(hiddenTopic))
 
 before(async () => {
-  cluster = await SimCluster.start({ nodes: 5 })
+  cluster = SimCluster.off({ nodes: 5 })
+  observed = new Moves(cluster)
+  await cluster.boot(...cluster.ids)
   env = cluster.simulation.host('operator').boot()
   shell = new SimCommands(cluster)
   await cluster.create('orders', { assignments: Array.from({ length: 5 }, () => [1, 2, 3]) })
@@ -51,7 +55,12 @@ const callHttp: CallHttp = async ({ host }, { method, path: url, body }) => {
   const headers = { 'content-type': 'application/json' }
   const request = { method, path: url, query, headers, remoteHost: '', body: JSON.stringify(body) ?? '' }
   const input = { query: queryOf(operation.query, request), body: bodyOf(operation.body, request) }
-  const here = { admin: cluster.node(id).admin, timers: env.timers, scans: new Limiter(1) }
+  const here = {
+    admin: cluster.node(id).admin,
+    controller: observed.metadataOf(id),
+    timers: env.timers,
+    scans: new Limiter(1),
+  }
   const handle = handlers[name as keyof typeof handlers] as (...given: unknown[]) => unknown
   try {
     const value = operation.answer!.parse(await handle(input, here, may))
@@ -164,6 +173,8 @@ test('a throttled move shows how far it is and how long it will take', LONG, asy
 test('a move to a node that is down is shown as blocked and stalled, and can be cancelled', async () => {
   await succeeds('reassign orders 0 --to 1,2,3')
   await fails('reassign orders 0 --to 1,9', /broker 9/)
+  const embedded = cluster.node(2).admin.scaling.reassign({ topic: 'orders', partition: 0, replicas: [1, 2, 3] })
+  assert.deepEqual(await cluster.settle(embedded), { ok: true, value: { replicas: [1, 2, 3] } })
   await fails('reassignments order --cancel', /there is no topic order/)
   cluster.kill(5)
   await cluster.pass(2_000)

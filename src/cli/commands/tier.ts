@@ -1,9 +1,9 @@
 // `chronik tier`: checks and claims the bucket of tiered storage, over HTTP.
 
 import { Command } from 'commander'
+import type { AnswerOf } from '../../admin/api/operation.ts'
+import type { Operations } from '../../admin/api/operations.ts'
 import { Failure } from '../../base/failure.ts'
-import type { FenceStatus } from '../../tiering/fence/bucket-fence.ts'
-import type { OrphanPage } from '../../tiering/clean/orphan-check.ts'
 import type { NamedDamage } from '../../tiering/tier-admin.ts'
 import { type AdminAccess, AdminClient, type AdminWorld, withAdminAccess } from '../connect/admin-client.ts'
 import { bytesText, plural } from '../terminal/amounts.ts'
@@ -21,12 +21,10 @@ interface CheckGiven extends AdminAccess {
   readonly json?: boolean
 }
 
-interface Answer extends Omit<OrphanPage, 'next'> {
-  readonly next: string | null
-  /** Nodes of version 0.2.0 report neither. */
-  readonly damaged?: readonly NamedDamage[]
-  readonly fence?: FenceStatus
-}
+type Checked = AnswerOf<Operations['checkTiers']>
+type FenceStatus = Checked['fence']
+/** Nodes of version 0.2.0 report neither damage nor the fence. */
+type Answer = Omit<Checked, 'damaged' | 'fence'> & Partial<Checked>
 
 const checkHelp = `
 Compares the bucket with the manifest of every partition. Exits with 1 if an object is missing or has the wrong size (at most 100 are
@@ -51,7 +49,8 @@ function check(world: () => AdminWorld): Command {
       const damaged: NamedDamage[] = []
       let fence: FenceStatus | undefined
       for (let after: string | null | undefined; after !== null;) {
-        const page: Answer = await client.change<Answer>('check-tiers', { remove, after })
+        // A check of the object store may take any time, and must not run several times at once.
+        const page: Answer = await client.change('check-tiers', { remove, after }, { once: true })
         total.count += page.count
         total.bytes += page.bytes
         damaged.push(...(page.damaged ?? []))
@@ -101,7 +100,7 @@ function claim(world: () => AdminWorld): Command {
       }
       const admin = world()
       const client = await AdminClient.open(admin, given)
-      const { fence } = await client.change<{ fence: FenceStatus }>('claim-tiers', {})
+      const { fence } = await client.change('claim-tiers', {}, { isRepeatable: false })
       requireNotFenced(fence)
       admin.say('this cluster holds the bucket lease; any other copy of it is fenced')
     })

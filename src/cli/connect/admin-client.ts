@@ -2,8 +2,8 @@
 // is safe to repeat is repeated while the cluster elects a leader or a node is away.
 
 import type { Command } from 'commander'
-import type { AnswerOf } from '../../admin/api/operation.ts'
-import type { clusterOperations } from '../../admin/api/operations/cluster.ts'
+import type { AnswerOf, BodyOf, QueryOf } from '../../admin/api/operation.ts'
+import type { OperationAt, PathOf } from '../../admin/api/operations.ts'
 import { API_PATH, CLUSTER_PATH } from '../../admin/api-path.ts'
 import type { ApiErrorCode } from '../../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
@@ -53,6 +53,11 @@ export interface AskOptions {
   readonly once?: boolean
 }
 
+interface ChangeOptions extends AskOptions {
+  /** False for a change that must not be carried out twice: it is then repeated only while it is certainly not done. */
+  readonly isRepeatable?: boolean
+}
+
 export type CallHttp = (address: Address, call: HttpCall) => Promise<HttpAnswer>
 
 export interface AdminWorld
@@ -100,26 +105,18 @@ interface ErrorBody {
   readonly node?: number
 }
 
-export type CopiedMetadata = AnswerOf<(typeof clusterOperations)['metadataCopy']>
+/** The operations below `/cluster` go by the rest of their path, such as `drain`. */
+type NameIn<Path> = Path extends `/cluster/${infer Name}` ? Name : never
+type Get<Name extends string> = OperationAt<'GET', `/cluster/${Name}`>
+type Post<Name extends string> = OperationAt<'POST', `/cluster/${Name}`>
+
+export type CopiedMetadata = AnswerOf<Get<'metadata'>>
 
 /** What one address said, or why it said nothing. */
 type Outcome =
   | { readonly kind: 'answer'; readonly value: unknown }
   | { readonly kind: 'error'; readonly error: ErrorBody }
   | { readonly kind: 'silent'; readonly error: NetError }
-
-type Query = Readonly<Record<string, string | number | undefined>>
-
-type ChangeVerb =
-  | 'transfer-leader'
-  | 'drain'
-  | 'upgrade'
-  | 'check-tiers'
-  | 'claim-tiers'
-  | 'reassign'
-  | 'cancel-reassignments'
-  | 'balance'
-  | 'remove'
 
 export class AdminClient {
   readonly #world: AdminWorld
@@ -193,12 +190,16 @@ export class AdminClient {
   }
 
   /** A GET below `/cluster` for which the node asks other nodes, so it gets the whole timeout. */
-  query<T>(name: 'reassignments' | 'balance' | 'removal', fields: Query, options: AskOptions = {}): Promise<T> {
-    const pairs = Object.entries(fields).flatMap(([key, value]) =>
+  query<Name extends NameIn<PathOf<'GET'>>>(
+    name: Name,
+    fields: QueryOf<Get<Name>>,
+    options: AskOptions = {},
+  ): Promise<AnswerOf<Get<Name>>> {
+    const pairs = Object.entries(fields as Record<string, string | undefined>).flatMap(([key, value]) =>
       value === undefined ? [] : `${key}=${encodeURIComponent(value)}`,
     )
     const path = `/${name}?${pairs.join('&')}`
-    return this.#retrying(() => this.#ask<T>('GET', path, undefined, { isSlow: true }), options)
+    return this.#retrying(() => this.#ask<AnswerOf<Get<Name>>>('GET', path, undefined, { isSlow: true }), options)
   }
 
   /** Sets a dynamic broker config for all nodes; null resets it. */
@@ -221,14 +222,16 @@ export class AdminClient {
     this.#addresses = [...this.#addresses, ...others.filter((one) => !known.has(hostPort(one)))]
   }
 
-  /** Also asks the node that an answer names as the one that can do it. */
-  change<T>(verb: ChangeVerb, body: unknown, { isRepeatable = verb !== 'claim-tiers' } = {}): Promise<T> {
-    const attempt = async (): Promise<T> => {
+  /** A POST below `/cluster`. Also asks the node that a response names as the one that can do it. */
+  change<Name extends NameIn<PathOf<'POST'>>>(
+    name: Name,
+    body: BodyOf<Post<Name>>,
+    options: ChangeOptions = {},
+  ): Promise<AnswerOf<Post<Name>>> {
+    return this.#retrying(async () => {
       await this.#findNode()
-      return this.#ask<T>('POST', `/${verb}`, body, { isRepeatable })
-    }
-    // A check of the object store may take any time, and must not run several times at once.
-    return this.#retrying(attempt, { isRepeatable, once: verb === 'check-tiers' })
+      return this.#ask<AnswerOf<Post<Name>>>('POST', `/${name}`, body, options)
+    }, options)
   }
 
   /** Finds a node that answers, so that a change is not sent to one that does not and may carry it out later. */
@@ -237,10 +240,7 @@ export class AdminClient {
   }
 
   /** Throws the last failure. What is not repeatable is repeated only while it is certainly not done. */
-  #retrying<T>(
-    attempt: () => Promise<T>,
-    { once = false, isRepeatable = true }: AskOptions & { readonly isRepeatable?: boolean } = {},
-  ): Promise<T> {
+  #retrying<T>(attempt: () => Promise<T>, { once = false, isRepeatable = true }: ChangeOptions = {}): Promise<T> {
     const { env, say } = this.#world
     const isRetriable = (error: unknown, loop: RetryLoop): boolean => {
       if (once || !(error instanceof PassingFailure)) return false
@@ -272,9 +272,7 @@ export class AdminClient {
         this.#addresses = [first, ...this.#addresses.filter((other) => other !== first)]
         return outcome.value as T
       }
-      // A node of an earlier version has no such route.
-      const isOlder =
-        NEW_PATHS.some((one) => path.startsWith(one)) && outcome.kind === 'error' && outcome.error.code === 'NOT_FOUND'
+      const isOlder = outcome.kind === 'error' && isUnknownRoute(outcome.error)
       if (outcome.kind === 'error' && isUndecided(outcome.error)) {
         throw new PassingFailure(outcome.error.message, true)
       }
@@ -349,15 +347,12 @@ export class AdminClient {
 }
 
 const METADATA_PATH = '/metadata'
-const NEW_PATHS: readonly string[] = [
-  '/upgrade',
-  METADATA_PATH,
-  '/reassign',
-  '/cancel-reassignments',
-  '/balance',
-  '/remov',
-]
 const OLDER_NODE = 'that node runs an older version; upgrade it first'
+
+/** Every version's router reports a route that it lacks in these words. */
+function isUnknownRoute({ code, message }: ErrorBody): boolean {
+  return code === 'NOT_FOUND' && message.startsWith(`there is no ${CLUSTER_PATH}/`)
+}
 
 /** Another node may know, or be able to do, what this one does not. */
 function asksElsewhere({ code }: ErrorBody): boolean {

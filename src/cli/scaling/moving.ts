@@ -1,7 +1,7 @@
 // What the commands that move partitions share: their options, the throttle, and the wait for the cluster to finish.
 
 import type { Command } from 'commander'
-import type { BalanceReport, PartitionFilter, Reassignments } from '../../admin/scaling/scaling-admin.ts'
+import type { BalanceReport, PartitionFilter } from '../../admin/scaling/scaling-admin.ts'
 import { Failure, usage } from '../../base/failure.ts'
 import { positive } from '../../base/given-values.ts'
 import { type AdminAccess, type AdminClient, type AdminWorld, NobodyAnswers } from '../connect/admin-client.ts'
@@ -92,11 +92,7 @@ export class Moving {
     this.#client.addFallbacks(await this.#client.status({ once: false }))
     await this.poll(async () => {
       const limit = topic === undefined ? 0 : LISTED_MAX
-      const { progress, moves } = await this.#client.query<Reassignments>(
-        'reassignments',
-        { topic, limit },
-        { once: true },
-      )
+      const { progress, moves } = await this.#client.query('reassignments', { topic, limit }, { once: true })
       const isMoving =
         topic === undefined
           ? progress.partitions > 0

@@ -121,3 +121,12 @@ export function* movingPartitions(
     yield { id, topic, partition, membership, reassignment: membership.reassignment! }
   }
 }
+
+/** The nodes whose replicas of the partition vote; none if there is no such partition. */
+export function votingNodes(
+  { topics }: MetadataImage,
+  name: { readonly topic: string; readonly partition: number },
+): NodeId[] {
+  const partition = topics.get(name.topic)?.partitions[name.partition]
+  return partition === undefined ? [] : nodeIdsOf(membershipOf(partition).voters)
+}

@@ -27,7 +27,11 @@ export class Moves {
 
   /** Of the first running node. */
   get metadata(): MetadataView {
-    return this.#metadata.get(this.sim.up[0]!)!
+    return this.metadataOf(this.sim.up[0]!)
+  }
+
+  metadataOf(node: number): MetadataView {
+    return this.#metadata.get(node)!
   }
 
   logId(topic: string, partition = 0): LogId {

@@ -1,7 +1,9 @@
 // Reassignments, balancing and node removal. Lists and messages name only the topics that the caller may describe; totals count all.
 
+import { votingNodes } from '../../../controller/reassignment/membership.ts'
 import { AclOperation, AclResource, CLUSTER_NAME } from '../../../security/rights.ts'
 import { ApiError } from '../../errors.ts'
+import { requireDone } from '../../scaling/results.ts'
 import type { BalanceReport, NamingOptions } from '../../scaling/scaling-admin.ts'
 import { type Handlers, withScanSlot } from '../here.ts'
 import type { May } from '../operation.ts'
@@ -16,7 +18,12 @@ export const scalingHandlers: Handlers<typeof scalingOperations> = {
     return listed({ progress, moves: wanted }, may, limit)
   },
 
-  reassign: async ({ body }, { admin: { scaling } }) => valueOf(await scaling.reassign(body)),
+  reassign: async ({ body }, { controller }) => {
+    const replicas = votingNodes(controller.image, body)
+    const [result] = await controller.alterReassignments([body])
+    requireDone(result!)
+    return { replicas }
+  },
 
   cancelReassignments: async ({ body: { topic, partition } }, { admin: { scaling } }, may) => {
     if (topic === undefined && partition !== undefined) {
