@@ -34,7 +34,7 @@ export function recompressed(
   payload: Uint8Array,
   { codec, level }: { readonly codec: Codec; readonly level?: number | undefined },
 ): Uint8Array {
-  const head = batch.slice(0, header.BATCH_HEADER_BYTES)
+  const head = new Uint8Array(batch.subarray(0, header.BATCH_HEADER_BYTES))
   const attributes = (header.attributesAt(head, 0) & ~header.CODEC_MASK) | codecId(codec)
   header.putInt16(head, header.ATTRIBUTES_AT, attributes)
   return sealBatch(head, compress(codec, payload, level))

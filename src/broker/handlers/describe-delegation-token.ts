@@ -19,7 +19,8 @@ const inAnswer = ({ type, name }: Principal) => ({ principalType: type, principa
 export class DescribeDelegationTokenHandler implements ApiHandler<Request, Response> {
   readonly notes =
     "A request with an empty list of owners returns all delegation tokens that the caller may describe. Kafka's own tool " +
-    'expects all tokens for an empty list of owners, although a Kafka broker returns none.'
+    'expects all tokens for an empty list of owners, although a Kafka broker returns none. ' +
+    'Unlike in Kafka, a principal that requested a token for another owner needs an ACL to describe it.'
   readonly #services: TokenServices
 
   constructor(services: TokenServices) {
