@@ -12,15 +12,14 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { isMainThread, Worker } from 'node:worker_threads'
 import kafkajs from 'kafkajs'
+import { serverOf } from '../harness/kafka/kafka-server.ts'
+import { waitFor } from '../harness/wait.ts'
 import { FrameSplitter } from '../src/protocol/frames.ts'
 import { produce } from '../src/protocol/messages/produce.ts'
 import { decodeResponse, encodeRequest } from '../src/protocol/requests.ts'
 import { buildBatch } from '../src/records/build.ts'
-import { kafkaLibraries } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { sleep, waitFor } from '../src/chaos/processes/process.ts'
-import { KafkaServer } from '../harness/kafka/kafka-server.ts'
-import { ChronikServer } from '../src/chaos/processes/server.ts'
+import { sleep } from '../src/chaos/processes/process.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
@@ -192,15 +191,13 @@ async function phase(withBad: boolean, pid: number): Promise<Phase> {
 async function main(): Promise<void> {
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-connections-'))
   const home = { directory, port }
-  const server = options.server === 'kafka' ? new KafkaServer(home, kafkaLibraries) : new ChronikServer(home)
+  const server = serverOf(options.server, home)
   await server.start()
   const { Kafka, logLevel } = kafkajs
   const admin = new Kafka({ brokers: [server.bootstrap], logLevel: logLevel.NOTHING }).admin()
   await admin.connect()
   await admin.createTopics({ topics: [{ topic: 'connections', numPartitions: partitions }], waitForLeaders: false })
-  await waitFor('the topic', 10_000, async () =>
-    (await admin.listTopics()).includes('connections') ? true : undefined,
-  )
+  await waitFor('the topic', 10_000, async () => (await admin.listTopics()).includes('connections'))
   await admin.disconnect()
   console.log(`${machineLine()}; ${goodCount} good connections, ${options.rate} request/s each`)
   const calm: Phase[] = []

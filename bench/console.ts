@@ -8,10 +8,11 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Browser, Page } from 'playwright-core'
+import { waitFor } from '../harness/wait.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../harness/browser.ts'
-import { sleep, waitFor } from '../src/chaos/processes/process.ts'
+import { sleep } from '../src/chaos/processes/process.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 
 const { values: options } = commandLine(import.meta.filename, {
@@ -73,7 +74,7 @@ async function createTopics(brokers: string[], http: string): Promise<void> {
       partitions: { total: number; offline: number; underReplicated: number }
     }
     const led = partitions.offline === 0 && partitions.underReplicated === 0
-    return led && partitions.total >= total ? true : undefined
+    return led && partitions.total >= total
   })
 }
 

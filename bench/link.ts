@@ -1,18 +1,19 @@
 // The cluster link from one default Kafka broker to one Chronik node: a backlog beside MirrorMaker 2, lag, and promotion.
 //   node bench/link.ts [backlog] [lag] [promotion]    --megabytes N (2000)  --seconds N (20)
 
-import { spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import type { ChildProcess } from 'node:child_process'
+import { Program } from '../harness/program.ts'
+import { waitFor } from '../harness/wait.ts'
+import { CHRONIK } from '../harness/paths.ts'
 import { PORTS } from '../src/chaos/processes/nodes.ts'
-import { ended, runOk, sleep, waitFor } from '../src/chaos/processes/process.ts'
+import { runOk, sleep } from '../src/chaos/processes/process.ts'
 import { listTopics } from '../src/client/admin/topics.ts'
 import { findOffsets } from '../src/client/partition-offsets.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
 import { startMirrorMaker } from '../harness/kafka/mirror-maker.ts'
-import { provide } from '../harness/install/provide.ts'
+import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { drive } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
@@ -25,7 +26,6 @@ const { values: given, positionals } = commandLine(import.meta.filename, {
   options: { megabytes: { type: 'string', default: '2000' }, seconds: { type: 'string', default: '20' } },
 })
 
-const CHRONIK = path.resolve(import.meta.dirname, '../bin/chronik')
 const RECORD_BYTES = 1000
 const TIMEOUT_MS = 600_000
 const directory = mkdtempSync(path.join(tmpdir(), 'chronik-link-bench-'))
@@ -53,13 +53,7 @@ const linkFlags = (source: Stage, destination: Stage, topic: string): string[] =
   ...['--from', source.bootstrap, '--bootstrap', destination.bootstrap, '--topic', topic],
 ]
 
-const startLink = (flags: readonly string[]): ChildProcess =>
-  spawn(CHRONIK, ['link', 'start', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] })
-
-async function kill(child: ChildProcess): Promise<void> {
-  child.kill('SIGKILL')
-  await ended(child)
-}
+const startLink = (flags: readonly string[]) => new Program(CHRONIK, ['link', 'start', ...flags], { echo: true })
 
 /** Resolves with the topic's number of records, once the topic exists and has at least so many. */
 function untilRecords(stage: Stage, topic: string, atLeast: number): Promise<number> {
@@ -87,13 +81,13 @@ async function backlog(source: Stage): Promise<void> {
       const [child, copy] =
         copier === 'chronik link'
           ? [startLink(linkFlags(source, destination, topic)), topic]
-          : [(await startMirrorMaker(directory, source.bootstrap, destination.bootstrap)).child, `old.${topic}`]
+          : [(await startMirrorMaker(directory, source.bootstrap, destination.bootstrap)).program, `old.${topic}`]
       const first = await untilRecords(destination, copy, 1)
       const startedMs = performance.now()
       await untilRecords(destination, copy, records)
       const rate = ((records - first) * RECORD_BYTES) / 1000 / (performance.now() - startedMs)
-      const { peakMegabytes, cpuSeconds } = sampleProcess(child.pid!)
-      await kill(child)
+      const { peakMegabytes, cpuSeconds } = sampleProcess(child.pid)
+      await child.kill()
       console.log(
         `${copier}: ${rate.toFixed(0)} MB/s, peak memory ${peakMegabytes.toFixed(0)} MB, CPU time ${cpuSeconds.toFixed(1)} s`,
       )
@@ -113,7 +107,7 @@ async function whileLinked(
     await untilRecords(destination, topic, 0)
     await sleep(2000)
     await measure(destination)
-    await kill(link)
+    await link.kill()
   })
 }
 
@@ -154,8 +148,7 @@ function promotion(source: Stage): Promise<void> {
 const parts = new Map([backlog, lag, promotion].map((part) => [part.name, part]))
 const unknown = positionals.find((name) => !parts.has(name))
 if (unknown !== undefined) throw new Error(`${unknown}: there is no such part; see --help`)
-const why = await provide('java')
-if (why !== undefined) throw new Error(why)
+await install('java')
 process.once('exit', () => {
   killChildren()
   rmSync(directory, { recursive: true, force: true })

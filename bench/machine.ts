@@ -8,7 +8,9 @@ import { type AddressInfo, createServer } from 'node:net'
 import { cpus, loadavg, release, totalmem } from 'node:os'
 import path from 'node:path'
 import { Worker } from 'node:worker_threads'
-import { sleep, waitFor } from '../src/chaos/processes/process.ts'
+import { signalProcess } from '../harness/program.ts'
+import { waitFor } from '../harness/wait.ts'
+import { sleep } from '../src/chaos/processes/process.ts'
 import { median } from './figures.ts'
 
 const ticksPerSecond = 100
@@ -34,13 +36,7 @@ export function sampleProcess(pid: number): ProcessSample {
 /** SIGKILL to every process that this one started. */
 export function killChildren(): void {
   const pids = readFileSync(`/proc/${process.pid}/task/${process.pid}/children`, 'utf8')
-  for (const pid of pids.split(' ').filter((text) => text !== '')) {
-    try {
-      process.kill(Number(pid), 'SIGKILL')
-    } catch {
-      // It has ended meanwhile, as it should.
-    }
-  }
+  for (const pid of pids.split(' ').filter((text) => text !== '')) signalProcess(Number(pid), 'SIGKILL')
 }
 
 /** Processor seconds that were spent on anything since the machine started. */
@@ -104,7 +100,7 @@ export async function measureLoopback(seconds: number): Promise<number> {
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo
   const sender = new Worker(LOOPBACK_SENDER, { eval: true, workerData: port })
-  await waitFor('the first bytes', 10_000, () => (received > 0 ? true : undefined))
+  await waitFor('the first bytes', 10_000, () => received > 0)
   received = 0
   const startedMs = performance.now()
   await sleep(seconds * 1000)

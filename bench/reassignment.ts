@@ -14,7 +14,7 @@ import { alterConfig } from '../src/client/admin/configs.ts'
 import { listReassignments, type PartitionTarget, reassignPartitions } from '../src/client/admin/reassignments.ts'
 import { createTopic, describeTopics } from '../src/client/admin/topics.ts'
 import type { Cluster } from '../src/client/cluster.ts'
-import { provide } from '../harness/install/provide.ts'
+import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
 import type { Latency } from './clients/driver.ts'
 import { producerPerformance } from './clients/kafka-tools.ts'
@@ -147,8 +147,7 @@ async function copy(stage: Stage, cluster: Cluster): Promise<void> {
 }
 
 try {
-  const missing = await provide('java')
-  if (missing !== undefined) throw new Error(missing)
+  await install('java')
   console.log(machineLine())
   for (const part of given.parts.split(',')) {
     if (part === 'copy') await onStage('chronik', copy)

@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { waitFor } from '../harness/wait.ts'
 import { ClusterProcesses } from '../src/chaos/processes/nodes.ts'
 import { Cluster } from '../src/client/cluster.ts'
 import { SCHEMAS_TOPIC } from '../src/controller/internal-topics.ts'
@@ -61,12 +62,10 @@ function ask(node: number, route: string, body?: object): Promise<{ id?: number;
 }
 
 async function leader() {
-  for (;;) {
+  return waitFor('a leader', 60_000, async () => {
     await client.refresh([SCHEMAS_TOPIC])
-    const found = client.leaderOf(SCHEMAS_TOPIC, 0)
-    if (found !== undefined) return found.node
-    await sleep(50)
-  }
+    return client.leaderOf(SCHEMAS_TOPIC, 0)?.node
+  })
 }
 
 /** Writes the topic as a restore does, which takes seconds where registrations would take minutes. */

@@ -11,7 +11,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { provide } from '../harness/install/provide.ts'
+import { install } from '../harness/install/provide.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { runOk } from '../src/chaos/processes/process.ts'
 import type { Figures } from './figures.ts'
@@ -139,8 +139,7 @@ async function main(): Promise<void> {
     writeReport(Results.open(out), workloads)
     return
   }
-  const why = await provide('java')
-  if (why !== undefined) throw new Error(why)
+  await install('java')
   mkdirSync(out, { recursive: true })
   const results = new Results(out, circumstances)
   const { stdout } = await runOk('git', ['describe', '--always', '--dirty'])

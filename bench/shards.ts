@@ -9,6 +9,10 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { shardPids } from '../harness/machines.ts'
+import { Program } from '../harness/program.ts'
+import { waitFor } from '../harness/wait.ts'
+import { CHRONIK } from '../harness/paths.ts'
 import { createTopic } from '../src/client/admin/topics.ts'
 import type { Cluster } from '../src/client/cluster.ts'
 import { freePorts } from '../src/env/node/testing/free-ports.ts'
@@ -18,7 +22,6 @@ import { decodeResponse, encodeRequest } from '../src/protocol/requests.ts'
 import { ZERO_UUID } from '../src/protocol/schema.ts'
 import { buildBatch } from '../src/records/build.ts'
 import { commandLine } from '../harness/command-line.ts'
-import { MachineProcess, until } from '../verify/shards/machine-process.ts'
 import { median } from './figures.ts'
 import { machineLine, sampleProcess } from './machine.ts'
 import { withCluster } from './measured-node.ts'
@@ -84,13 +87,10 @@ async function generate(port: number, partitions: readonly number[], load: Load)
 
 async function measure(cluster: Cluster, pids: readonly number[]): Promise<Round> {
   await createTopic(cluster, { name: TOPIC, partitions: Number(options.partitions) })
-  await until(
-    () => 'leaders',
-    async () => {
-      const partitions = (await cluster.refresh([TOPIC])).topics[0]?.partitions ?? []
-      return partitions.length > 0 && partitions.every(({ leader, replicas }) => leader === replicas[0])
-    },
-  )
+  await waitFor('leaders', 120_000, async () => {
+    const partitions = (await cluster.refresh([TOPIC])).topics[0]?.partitions ?? []
+    return partitions.length > 0 && partitions.every(({ leader, replicas }) => leader === replicas[0])
+  })
   await sleep(1_000)
   const { nodes, topics } = await cluster.refresh([TOPIC])
   const load = { acknowledged: 0, isOver: false }
@@ -124,17 +124,19 @@ async function measure(cluster: Cluster, pids: readonly number[]): Promise<Round
 async function runRound(shards: number, results: Round[]): Promise<void> {
   const port = await freePorts(2 * shards)
   const directory = mkdtempSync(path.join(options.directory, 'chronik-shards-'))
-  const machine = new MachineProcess([
+  const machine = new Program(CHRONIK, [
+    'start',
+    '--stop-with-stdin',
     ...['--shards', String(shards), '--data-dir', directory, '--http', 'off', '--kafka', `127.0.0.1:${port}`],
     ...(shards === 1 ? [] : ['--raft', `127.0.0.1:${port + shards}`]),
   ])
   try {
     await machine.ready()
     await withCluster(port, async (cluster) =>
-      results.push(await measure(cluster, [machine.pid, ...machine.shardPids])),
+      results.push(await measure(cluster, [machine.pid, ...shardPids(machine)])),
     )
   } finally {
-    await machine.stop('SIGKILL')
+    await machine.kill()
     rmSync(directory, { recursive: true })
   }
 }

@@ -3,11 +3,12 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../harness/wait.ts'
 import { createTopic } from '../src/client/admin/topics.ts'
 import { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { addressesOf } from '../src/chaos/clients/addresses.ts'
-import { sleep, waitFor } from '../src/chaos/processes/process.ts'
+import { sleep } from '../src/chaos/processes/process.ts'
 import type { FigureName, Figures } from './figures.ts'
 import { sampleProcess } from './machine.ts'
 import { type MeasuredAccess, makeAccess, makeCertificate } from './systems/secured.ts'
@@ -86,7 +87,7 @@ export class Stage {
       await waitFor('a leader of every partition', LED_MS_MAX, async () => {
         const { topics } = await cluster.refresh(names)
         const led = topics.flatMap((topic) => topic.partitions.filter(({ leader }) => leader >= 0))
-        return led.length === names.length * partitions ? true : undefined
+        return led.length === names.length * partitions
       })
       const tookMs = performance.now() - startedMs
       await sleep(SETTLE_MS)

@@ -1,7 +1,7 @@
 // Runs driver.c, the open-loop client.
 
+import { buildDriver } from '../../harness/install/compile.ts'
 import { run } from '../../src/chaos/processes/process.ts'
-import { compiled } from './compiled.ts'
 
 export interface Latency {
   readonly p50Ms: number
@@ -56,7 +56,7 @@ const AFTER_SECONDS_MAX = 150
 
 /** Fails when a record failed, or was acknowledged and not read. */
 export async function drive(what: Drive): Promise<Driven> {
-  const program = await compiled('driver')
+  const program = await buildDriver()
   const { bootstrap, topic, settings = [], recordBytes, warmupSeconds, ...others } = what
   const named = { bytes: recordBytes, warmup: warmupSeconds, ...others }
   const numbers = Object.entries(named).map(([name, value]) => `${name}=${value}`)

@@ -1,34 +1,33 @@
 // Runs a client from `java/` that prints a line at the start of each of its phases.
 
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
-import { ended } from '../../src/chaos/processes/process.ts'
-import { compiledJava } from './compiled.ts'
+import path from 'node:path'
+import { javaClasses } from '../../harness/install/compile.ts'
+import { Program } from '../../harness/program.ts'
 
 export interface JavaClient {
   /** Waits for the next line that starts with this text. Fails if the client exits first. */
   lineStarting(start: string): Promise<string>
-  ended(): Promise<unknown>
+  readonly program: Program
 }
 
-const TIMEOUT_MS = 600_000
+/** Returns the class path of the clients in `java/`. */
+export const compiledJava = (): Promise<string> =>
+  javaClasses('bench-classes', path.join(import.meta.dirname, 'java')).build()
 
 export async function startJavaClient(
   name: string,
   args: readonly (string | number)[],
-  jvmFlags: readonly string[] = [],
+  { jvmFlags = [] as readonly string[], timeout = 600_000 } = {},
 ): Promise<JavaClient> {
   const command = ['-Xmx512M', ...jvmFlags, '-cp', await compiledJava(), name, ...args.map(String)]
-  const child = spawn('java', command, { stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT_MS })
-  const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
-  return {
-    lineStarting: async (start) => {
-      for (let line = await lines.next(); line.done !== true; line = await lines.next()) {
-        if (line.value.startsWith(start)) return line.value
-        console.error(line.value)
-      }
-      throw new Error(`the client ${name} exited early`)
-    },
-    ended: () => ended(child),
+  const program = new Program('java', command, { echo: true, timeout })
+  const nextLine = program.lineReader()
+  const lineStarting = async (start: string): Promise<string> => {
+    for (;;) {
+      const line = await nextLine()
+      if (line.startsWith(start)) return line
+      console.error(line)
+    }
   }
+  return { lineStarting, program }
 }

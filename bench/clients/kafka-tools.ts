@@ -1,9 +1,8 @@
 // Kafka's own measuring tools, as they come in its jars: ProducerPerformance, ConsumerPerformance and EndToEndLatency.
 
 import { spawn } from 'node:child_process'
-import path from 'node:path'
 import { createInterface } from 'node:readline'
-import { kafkaLibraries } from '../../harness/install/provide.ts'
+import { kafkaClassPath } from '../../harness/install/provide.ts'
 import { ended, runOk } from '../../src/chaos/processes/process.ts'
 import type { MeasuredAccess } from '../systems/secured.ts'
 
@@ -17,7 +16,7 @@ export interface Produce {
 
 /** Kafka's tool scripts give their JVM no more than this. */
 const heap = ['-Xmx512M']
-const classPath = ['-cp', path.join(kafkaLibraries, '*')]
+const classPath = ['-cp', kafkaClassPath]
 /** It may start so late, or say nothing for so long. */
 const SILENT_SECONDS_MAX = 60
 const perf = 'org.apache.kafka.tools.ProducerPerformance'

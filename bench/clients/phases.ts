@@ -1,13 +1,12 @@
 // Runs java/Phases.java, a steady producer that reports its latency phase by phase.
 
-import { LineProgram } from '../../src/chaos/processes/line-program.ts'
-import { compiledJava } from './compiled.ts'
 import type { Latency } from './driver.ts'
+import { startJavaClient } from './java-client.ts'
 
 export interface PhasedProducer {
   /** The latency of the records that were due while `act` ran. Fails if any record has failed. */
   during(act: () => Promise<unknown>): Promise<Latency>
-  close(): Promise<void>
+  close(): Promise<unknown>
 }
 
 export async function startProducer(load: {
@@ -15,27 +14,15 @@ export async function startProducer(load: {
   readonly topic: string
   readonly rate: number
 }): Promise<PhasedProducer> {
-  const args = [load.bootstrap, load.topic, String(load.rate)]
-  const failed = Promise.withResolvers<never>()
-  let line = Promise.withResolvers<string>()
-  const program = new LineProgram({
-    name: 'the producer',
-    command: ['java', '-Xmx512M', '-XX:TieredStopAtLevel=1', '-cp', await compiledJava(), 'Phases', ...args],
-    onLine: (text) => line.resolve(text),
-    onFailure: failed.reject,
-  })
-  const nextLine = (): Promise<string> => Promise.race([failed.promise, line.promise])
-  const endPhase = (): Promise<string> => {
-    line = Promise.withResolvers()
-    program.tell('')
-    return nextLine()
-  }
-  await nextLine()
+  const options = { jvmFlags: ['-XX:TieredStopAtLevel=1'], timeout: 0 }
+  const client = await startJavaClient('Phases', [load.bootstrap, load.topic, load.rate], options)
+  await client.lineStarting('')
   return {
     async during(act) {
       await act()
-      return JSON.parse(await endPhase()) as Latency
+      client.program.write('\n')
+      return JSON.parse(await client.lineStarting('')) as Latency
     },
-    close: () => program.close(),
+    close: () => client.program.kill(),
   }
 }

@@ -3,7 +3,6 @@
 
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
-import { kafkaLibraries } from '../../harness/install/provide.ts'
 import { KafkaServer } from '../../harness/kafka/kafka-server.ts'
 
 export interface KafkaOptions {
@@ -45,7 +44,7 @@ export class KafkaProcesses {
         const all = [...(nodes > 1 ? together : []), ...settings]
         const port = this.kafkaPort(id)
         const options = { directory: home, port, nodeId: id, settings: all, moreListeners }
-        return [id, new KafkaServer(options, kafkaLibraries)]
+        return [id, new KafkaServer(options)]
       }),
     )
     process.once('exit', this.#killAll)

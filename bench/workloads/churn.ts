@@ -1,9 +1,8 @@
 // W12: a thousand members of a group with the consumer protocol (KIP-848), which join, leave and restart.
 
-import { spawn } from 'node:child_process'
-import { createInterface } from 'node:readline'
-import { ended } from '../../src/chaos/processes/process.ts'
-import { compiledGo } from '../clients/compiled.ts'
+import path from 'node:path'
+import { goProgram } from '../../harness/install/compile.ts'
+import { Program } from '../../harness/program.ts'
 import { type Figures, median } from '../figures.ts'
 import type { Stage } from '../stage.ts'
 import type { Workload } from './workload.ts'
@@ -21,19 +20,17 @@ export const churn: Workload = {
   nodes: 1,
   headline: 'rebalanceMs',
   run: async (stage) => {
-    const program = await compiledGo('churn')
+    const program = await goProgram('churn', path.join(import.meta.dirname, '../clients/churn')).build()
     await stage.open()
     await stage.createTopic('churn', MEMBERS)
-    const child = spawn(program, [stage.bootstrap, 'churn', String(MEMBERS)], {
-      stdio: ['pipe', 'pipe', 'inherit'],
+    const members = new Program(program, [stage.bootstrap, 'churn', String(MEMBERS)], {
+      echo: true,
       timeout: TIMEOUT_MS,
     })
-    const answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
+    const nextLine = members.lineReader()
     const step: Step = async (command) => {
-      child.stdin.write(`${command}\n`)
-      const answer = await answers.next()
-      if (answer.done === true) throw new Error(`the members ended during "${command}"`)
-      return JSON.parse(answer.value) as Figures
+      members.write(`${command}\n`)
+      return JSON.parse(await nextLine()) as Figures
     }
     try {
       const joined = await step('join')
@@ -41,8 +38,7 @@ export const churn: Workload = {
       const restarted = await step(`restart ${stage.options.seconds}`)
       return { ...joined, ...left, ...restarted }
     } finally {
-      child.kill('SIGKILL')
-      await ended(child)
+      await members.kill()
     }
   },
 }

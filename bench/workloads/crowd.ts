@@ -1,7 +1,8 @@
 // W10: a consumer group of a thousand members.
 
+import path from 'node:path'
+import { buildC } from '../../harness/install/compile.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { compiled } from '../clients/compiled.ts'
 import type { Workload } from './workload.ts'
 
 const MEMBERS = 1000
@@ -15,7 +16,7 @@ export const crowd: Workload = {
   run: async (stage) => {
     await stage.open()
     await stage.createTopic('crowd', MEMBERS)
-    const program = await compiled('members')
+    const program = await buildC(path.join(import.meta.dirname, '../clients/members.c'))
     const args = [stage.bootstrap, 'crowd', String(MEMBERS)]
     const { result, costs } = await stage.measured(() => runOk(program, args, { timeoutMs: MS_MAX }))
     const times = JSON.parse(result.stdout.toString()) as { joinMs: number; rebalanceMs: number }

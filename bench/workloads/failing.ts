@@ -1,8 +1,8 @@
 // W9: how long a client waits when the leader of its partition is killed, and when all nodes are.
 
 import assert from 'node:assert/strict'
+import { buildDriver } from '../../harness/install/compile.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
-import { compiled } from '../clients/compiled.ts'
 import { type Drive, drive } from '../clients/driver.ts'
 import { produceFor } from '../clients/kafka-tools.ts'
 import { dropPageCache, type Stage } from '../stage.ts'
@@ -94,7 +94,7 @@ async function killAll({ processes }: Stage): Promise<void> {
 
 /** Resolves with the milliseconds from the start of the nodes' processes to the first acknowledgement. */
 async function startAll({ processes, bootstrap }: Stage, topic: string): Promise<number> {
-  await compiled('driver')
+  await buildDriver()
   const client = { ...eager, bootstrap, topic, rate: 100, warmupSeconds: 0, seconds: 1 }
   const restart = async (): Promise<number> => {
     await sleep(CLIENT_LOAD_MS)

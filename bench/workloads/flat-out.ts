@@ -87,7 +87,7 @@ async function runFlatOut(stage: Stage, kind: FlatOut): Promise<Figures> {
   await client.lineStarting('measuring')
   const { costs } = await stage.measured(() => client.lineStarting('measured'))
   const { measured, acknowledged, ...result } = JSON.parse(await client.lineStarting('{')) as Produced
-  await client.ended()
+  await client.program.ended
   const readMegabytesPerSecond = await consumerPerformance({ access, topic, recordBytes }, acknowledged, READ_MS_MAX)
   return {
     ...result,

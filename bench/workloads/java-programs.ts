@@ -1,10 +1,10 @@
 // W11 and W13: transactions and share groups, each measured by a program on Kafka's Java client (bench/clients/java).
 
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { compiledJava } from '../clients/compiled.ts'
 import type { Figures } from '../figures.ts'
 import type { Stage } from '../stage.ts'
 import type { Workload } from './workload.ts'
+import { compiledJava } from '../clients/java-client.ts'
 
 const TOPIC = 'bench'
 const PARTITIONS = 16

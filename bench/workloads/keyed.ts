@@ -28,7 +28,7 @@ async function runKeyed(stage: Stage, partitions: number): Promise<Figures> {
   await stage.createTopic(TOPIC, partitions)
   const { warmupSeconds, seconds } = stage.options
   const numbers = [WARMUP_FACTOR * warmupSeconds, seconds, ...RECORDS_PER_SECOND]
-  const client = await startJavaClient('Keyed', [stage.bootstrap, TOPIC, ...numbers], CLIENT_JVM)
+  const client = await startJavaClient('Keyed', [stage.bootstrap, TOPIC, ...numbers], { jvmFlags: CLIENT_JVM })
   const measureRate = async () => {
     await client.lineStarting('measuring')
     const { result, costs } = await stage.measured(() => client.lineStarting('{'))
@@ -37,7 +37,7 @@ async function runKeyed(stage: Stage, partitions: number): Promise<Figures> {
   }
   const low = await measureRate()
   const high = await measureRate()
-  await client.ended()
+  await client.program.ended
   return {
     serverCpuUsPerRecord: low.cpuUs,
     p50Ms: low.p50Ms,

@@ -1,9 +1,10 @@
-// The Java libraries of the ecosystem suite. Each program has its own class path, because each brings its own Kafka client.
+// Java frameworks and other Kafka versions. Each program has its own class path, because each brings its own Kafka client.
 
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { cacheDirectory, mavenJars } from './provide.ts'
+import { mavenJars } from './provide.ts'
+import { cacheDirectory } from './cache.ts'
 
 const kafka = (name: string, version = '4.4.0'): string => `org.apache.kafka:${name}:${version}`
 const flink = (name: string): string => `org.apache.flink:${name}:2.2.0`
@@ -49,8 +50,5 @@ export async function jarsOf(library: Library): Promise<string> {
     `<project><modelVersion>4.0.0</modelVersion><groupId>chronik</groupId><artifactId>${library}</artifactId><version>1</version>
 <dependencies>${dependencies.join('\n')}</dependencies></project>`,
   )
-  const failure = await mavenJars(pom, directory, library, ['-gs', CENTRAL_ONLY])
-  rmSync(pom)
-  if (failure !== undefined) throw new Error(failure)
-  return directory
+  return mavenJars(pom, directory, ['-gs', CENTRAL_ONLY]).finally(() => rmSync(pom))
 }

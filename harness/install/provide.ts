@@ -1,15 +1,14 @@
-// Brings what the suites need onto this machine: Debian packages, Apache Kafka's jars through Maven, and the compiled Java
-// client. What is there already is left alone. Each step that can't be done says so in one line and leaves its suites out.
+// Installs foreign programs: packages from Debian, PyPI and conda-forge, and jars through Maven. What is there already is left alone.
+// Most functions return why a program can't be installed, or undefined, so that a runner can leave out the suites that need it.
 
-import { createHash } from 'node:crypto'
-import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import { run } from '../../src/chaos/processes/process.ts'
-import { installFromConda } from './conda.ts'
+import { run, runOk } from '../../src/chaos/processes/process.ts'
+import { cacheDirectory, createOnce } from './cache.ts'
 
-const here = path.resolve(import.meta.dirname, '../../test/compat')
-export const cacheDirectory = path.resolve(here, '../../.cache/compat')
+export const KAFKA_POM = path.join(import.meta.dirname, 'pom.xml')
 export const kafkaLibraries = path.join(cacheDirectory, 'kafka')
+export const kafkaClassPath = path.join(kafkaLibraries, '*')
 const systemPython = '/usr/bin/python3'
 const newestDirectory = path.join(cacheDirectory, 'python-newest')
 /** A Python with the newest kafka-python, and the newest confluent_kafka, which brings the newest librdkafka. */
@@ -17,18 +16,15 @@ export const newestPython = path.join(newestDirectory, 'bin/python3')
 export const seaweedfs = path.join(cacheDirectory, 'seaweedfs-4.18/bin/weed')
 export const rclone = path.join(cacheDirectory, 'rclone-1.73.3/bin/rclone')
 
-/** What a suite may need. */
 export type Need =
   | 'kcat'
   | 'confluent'
   | 'python-newest'
   | 'kafka-python'
   | 'java'
-  | 'go'
   | 'librdkafka-dev'
   | 'prometheus'
   | 'chromium'
-  | 's3-server'
   | 'seaweedfs'
   | 'rclone'
   | 'networks'
@@ -65,17 +61,26 @@ export async function provide(need: Need): Promise<string | undefined> {
         ['nftables', 'iproute2'],
       )
     case 'java':
-      return (await provideJava()) ?? (await provideKafka()) ?? (await compileClient())
-    case 'go':
-      return buildGoProgram('clients/go', goClients())
-    case 's3-server':
-      return buildGoProgram('s3-server', s3Server())
+      return (await provideJava()) ?? provideKafka()
     case 'seaweedfs':
       return installFromConda(path.resolve(seaweedfs, '../..'), ['seaweedfs=4.18'])
     case 'rclone':
       return installFromConda(path.resolve(rclone, '../..'), ['rclone=1.73.3'])
   }
 }
+
+/** As `provide`, but throws. */
+export async function install(need: Need): Promise<void> {
+  required(await provide(need))
+}
+
+export function required(whyMissing: string | undefined): void {
+  if (whyMissing !== undefined) throw new Error(whyMissing)
+}
+
+/** The opposite of `required`. */
+export const whyFailed = (installing: Promise<unknown>): Promise<string | undefined> =>
+  installing.then(() => undefined, String)
 
 /** Whether a program is there and ends well. */
 export async function works(command: string, args: readonly string[]): Promise<boolean> {
@@ -135,89 +140,34 @@ export async function provideJava(): Promise<string | undefined> {
   )
 }
 
-/** Kafka's jars, complete or not at all: they are copied beside and then renamed. */
 async function provideKafka(): Promise<string | undefined> {
-  const pom = path.join(import.meta.dirname, 'pom.xml')
-  const version = /<kafka.version>(.*)<\/kafka.version>/.exec(readFileSync(pom, 'utf8'))?.[1] ?? ''
-  const have = existsSync(kafkaLibraries) ? readdirSync(kafkaLibraries) : []
-  if (have.includes(`kafka_2.13-${version}.jar`)) return undefined
-  return mavenJars(pom, kafkaLibraries, 'Kafka')
+  const version = /<kafka.version>(.*)<\/kafka.version>/.exec(readFileSync(KAFKA_POM, 'utf8'))?.[1] ?? ''
+  if (existsSync(path.join(kafkaLibraries, `kafka_2.13-${version}.jar`))) return undefined
+  rmSync(kafkaLibraries, { recursive: true, force: true })
+  return whyFailed(mavenJars(KAFKA_POM, kafkaLibraries))
 }
 
-/** The jars that a pom names, in this directory, whose former content goes. Says why where they can't be had. */
-export async function mavenJars(
-  pom: string,
-  directory: string,
-  what: string,
-  options: readonly string[] = [],
-): Promise<string | undefined> {
-  const staging = `${directory}.${process.pid}`
-  mkdirSync(staging, { recursive: true })
-  copyFileSync(pom, path.join(staging, 'pom.xml'))
-  const copy = ['-B', '-q', '-f', path.join(staging, 'pom.xml'), 'dependency:copy-dependencies']
-  const done = await run('mvn', [...options, ...copy, '-DincludeScope=runtime', `-DoutputDirectory=${staging}`], {
-    timeoutMs: 300_000,
+/** Downloads the jars that a POM names into `directory`, unless that exists. Throws if they can't be had. */
+export function mavenJars(pom: string, directory: string, options: readonly string[] = []): Promise<string> {
+  return createOnce(directory, (staging) => {
+    mkdirSync(staging, { recursive: true })
+    copyFileSync(pom, path.join(staging, 'pom.xml'))
+    const copy = [
+      '-B',
+      '-q',
+      '-f',
+      path.join(staging, 'pom.xml'),
+      'dependency:copy-dependencies',
+      '-DincludeScope=runtime',
+    ]
+    return runOk('mvn', [...options, ...copy, `-DoutputDirectory=${staging}`], { timeoutMs: 300_000 })
   })
-  if (done.code !== 0) {
-    rmSync(staging, { recursive: true, force: true })
-    return `no ${what} jars: Maven ended with ${done.code}`
-  }
-  rmSync(directory, { recursive: true, force: true })
-  renameSync(staging, directory)
-  return undefined
 }
 
-/** The directory of the compiled Java client; its name follows its sources and Kafka's version. */
-export function javaClasses(): string {
-  return builtFrom('classes', [...javaSources(), path.join(import.meta.dirname, 'pom.xml')])
-}
-
-/** The program of the Go clients; its name follows its sources and their versions. */
-export function goClients(): string {
-  return builtFrom('go', filesIn('go'))
-}
-
-export function builtFrom(what: string, sources: readonly string[]): string {
-  const hash = createHash('sha256')
-  for (const source of sources) hash.update(readFileSync(source))
-  return path.join(cacheDirectory, `${what}-${hash.digest('hex').slice(0, 12)}`)
-}
-
-/** A real S3 server, as a program. */
-export function s3Server(): string {
-  return builtFrom('s3-server', filesIn('../s3-server'))
-}
-
-const javaSources = (): string[] => filesIn('java').filter((name) => name.endsWith('.java'))
-
-function filesIn(folder: string): string[] {
-  const directory = path.join(here, 'clients', folder)
-  return readdirSync(directory)
-    .sort()
-    .map((name) => path.join(directory, name))
-}
-
-/** `sources` is a folder with a Go module, relative to this file or absolute. */
-export async function buildGoProgram(sources: string, program: string): Promise<string | undefined> {
-  if (existsSync(program)) return undefined
-  const noGo = await orInstall(() => works('go', ['version']), ['golang-go'])
-  if (noGo !== undefined) return noGo
-  const staging = `${program}.${process.pid}`
-  const build = ['build', '-trimpath', '-o', staging, '.']
-  const done = await run('go', build, { cwd: path.resolve(here, sources), timeoutMs: 600_000 })
-  if (done.code !== 0) return `${sources} could not be built:\n${done.stderr}`
-  renameSync(staging, program)
-  return undefined
-}
-
-async function compileClient(): Promise<string | undefined> {
-  const classes = javaClasses()
-  if (existsSync(classes)) return undefined
-  const staging = `${classes}.${process.pid}`
-  const options = ['-J-XX:TieredStopAtLevel=1', '-J-XX:+UseSerialGC', '-proc:none', '-d', staging]
-  const args = [...options, '-cp', path.join(kafkaLibraries, '*'), ...javaSources()]
-  const done = await run('javac', args, { timeoutMs: 300_000 })
-  if (done.code !== 0) return `the Java client does not compile:\n${done.stderr}`
-  renameSync(staging, classes)
-  return undefined
+/** Installs packages that Debian lacks, such as `etcd=3.4.16`, into a directory of their own. */
+export function installFromConda(directory: string, packages: readonly string[]): Promise<string | undefined> {
+  const create = ['create', '-y', '-q', '--override-channels', '-c', 'conda-forge', ...packages]
+  return whyFailed(
+    createOnce(directory, (staging) => runOk('micromamba', [...create, '-p', staging], { timeoutMs: 300_000 })),
+  )
 }

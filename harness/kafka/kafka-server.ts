@@ -11,7 +11,9 @@ import {
   ProcessServer,
   type Server,
   type ServerOptions,
+  ChronikServer,
 } from '../../src/chaos/processes/server.ts'
+import { kafkaClassPath } from '../install/provide.ts'
 
 /** The setting with which Kafka's nodes know one another. */
 const VOTERS = 'controller.quorum.voters='
@@ -34,17 +36,17 @@ export interface KafkaServerOptions extends ServerOptions {
 }
 
 /**
- * Apache Kafka as it comes (KRaft, its defaults), from the jars in `libraries`: one node, or one of several where the settings name
+ * Apache Kafka as it comes (KRaft, its defaults): one node, or one of several where the settings name
  * `controller.quorum.voters`. Its controller listens on the port after `port`.
  */
 export class KafkaServer extends ProcessServer implements Server {
   readonly kind = 'kafka'
-  private readonly libraries: string
+
   private readonly listeners: readonly string[]
 
-  constructor(options: KafkaServerOptions, libraries: string) {
+  constructor(options: KafkaServerOptions) {
     super(options)
-    this.libraries = libraries
+
     this.listeners = [`PLAINTEXT://${this.bootstrap}`, ...(options.moreListeners ?? [])]
   }
 
@@ -54,16 +56,16 @@ export class KafkaServer extends ProcessServer implements Server {
 
   async start(): Promise<number> {
     const properties = path.join(this.options.directory, 'server.properties')
-    const classpath = path.join(this.libraries, '*')
+
     if (!existsSync(properties)) {
       writeFileSync(properties, this.properties())
-      const format = ['-cp', classpath, 'kafka.tools.StorageTool', 'format']
+      const format = ['-cp', kafkaClassPath, 'kafka.tools.StorageTool', 'format']
       if (!this.isOneOfSeveral) format.push('--standalone')
       await runOk('java', [...format, '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', properties], {
         env: { JAVA_TOOL_OPTIONS: '' },
       })
     }
-    return this.launch('java', [...kafkaJvm, '-cp', classpath, 'kafka.Kafka', properties], process.env)
+    return this.launch('java', [...kafkaJvm, '-cp', kafkaClassPath, 'kafka.Kafka', properties], process.env)
   }
 
   private properties(): string {
@@ -89,6 +91,12 @@ export class KafkaServer extends ProcessServer implements Server {
   partitionDirectory(topic: string, partition: number): string | undefined {
     return findDirectory(path.join(this.options.directory, 'data'), `${topic}-${partition}`, 2)
   }
+}
+
+/** Kafka if `kind` is "kafka", otherwise Chronik. `settings` are configs that both know, as name=value. */
+export function serverOf(kind: string, options: ServerOptions): Server {
+  if (kind === 'kafka') return new KafkaServer(options)
+  return new ChronikServer({ ...options, settings: (options.settings ?? []).flatMap((one) => ['--set', one]) })
 }
 
 /** The API keys that the server lists, with their version ranges (ApiVersions v0). */

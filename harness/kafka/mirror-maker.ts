@@ -1,16 +1,16 @@
 // MirrorMaker 2 between two single nodes. It copies the topic `name` to `old.name`.
 
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, openSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { jarsOf } from '../install/java-libraries.ts'
+import { Program } from '../program.ts'
 
 /** Its defaults, but for the intervals, and for the replicas of its own topics on single nodes. */
 export async function startMirrorMaker(
   directory: string,
   from: string,
   to: string,
-): Promise<{ readonly child: ChildProcess; readonly log: string }> {
+): Promise<{ readonly program: Program; readonly log: string }> {
   const libraries = path.join(await jarsOf('mirror'), '*')
   const ownTopics = ['checkpoints', 'heartbeats', 'offset-syncs'].map((name) => `${name}.topic`)
   const storage = ['offset', 'status', 'config'].map((name) => `${name}.storage`)
@@ -39,10 +39,8 @@ export async function startMirrorMaker(
     ].join('\n'),
   )
   const log = path.join(directory, 'mirror.log')
-  const out = openSync(log, 'w')
+
   const main = 'org.apache.kafka.connect.mirror.MirrorMaker'
   const settings = [`-Dlog4j2.configurationFile=${logging}`, '-Xmx512m', '-cp', libraries]
-  const child = spawn('java', [...settings, main, file], { stdio: ['ignore', out, out] })
-  closeSync(out)
-  return { child, log }
+  return { program: new Program('java', [...settings, main, file], { logFile: log }), log }
 }

@@ -9,9 +9,9 @@ import { commitOffsets, NO_MEMBER } from '../../src/client/consumer/group-offset
 import { Producer } from '../../src/client/producer/producer.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { Chronik } from '../../src/server/chronik.ts'
-import { waitFor } from '../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
 import { CommittedWatch } from './committed.ts'
+import { waitFor } from '../wait.ts'
 
 const PATIENCE_MS = 60_000
 

@@ -7,8 +7,8 @@ import { fetchCommitted, type CommittedOffset } from '../../src/client/consumer/
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
 import { addressesOf } from '../../src/chaos/clients/addresses.ts'
-import { nowMs } from '../../src/chaos/clients/load.ts'
 import type { TopicAt } from '../../src/chaos/clients/whole-log.ts'
+import { waitFor } from '../wait.ts'
 
 const LOOK_EVERY_MS = 100
 const ANSWER_MS = 30_000
@@ -43,18 +43,14 @@ export class CommittedWatch {
     const wanted = Array.from({ length: partitions }, (_, partition) => partition)
     const places = wanted.map((partition) => ({ topic, partition, at: 'end' as const }))
     const ends = await findOffsets(this.#cluster, places, answerMsMax)
-    const untilMs = nowMs() + timeoutMs
-    for (;;) {
-      const behind = ends.filter(({ partition, offset }) => offset !== this.#latest[partition])
-      if (behind.length === 0) return ends
-      if (nowMs() > untilMs) {
-        const list = behind.map(
+    const behind = () =>
+      ends
+        .filter(({ partition, offset }) => offset !== this.#latest[partition])
+        .map(
           ({ partition, offset }) => `${this.#latest[partition] ?? 'nothing'} of ${offset} in partition ${partition}`,
         )
-        throw new Error(`within ${timeoutMs} ms ${group} committed only ${list.join(', ')}`)
-      }
-      await sleep(LOOK_EVERY_MS)
-    }
+    const describe = () => `all offsets, but ${group} committed only ${behind().join(', ')}`
+    return waitFor(describe, timeoutMs, () => behind().length === 0 && ends)
   }
 
   async close(): Promise<void> {

@@ -4,10 +4,11 @@
 import type { ClientEnv } from '../../src/client/client-env.ts'
 import type { Recorder } from '../../src/chaos/history/recorder.ts'
 import { LineProgram } from '../../src/chaos/processes/line-program.ts'
-import { sleep, waitFor } from '../../src/chaos/processes/process.ts'
+import { sleep } from '../../src/chaos/processes/process.ts'
 import { clients, programHere, type ClientName } from './clients.ts'
 import { nowMs } from '../../src/chaos/clients/load.ts'
 import { CommittedWatch, type WatchOptions } from './committed.ts'
+import { waitFor } from '../wait.ts'
 
 export interface GroupOptions extends WatchOptions {
   readonly client: ClientName
@@ -58,7 +59,7 @@ export class Group {
       const shares = [...this.#has.values()]
       const all = shares.flat()
       const isWhole = all.length === partitions && new Set(all).size === partitions
-      return isWhole && shares.filter(({ length }) => length > 0).length === members ? true : undefined
+      return isWhole && shares.filter(({ length }) => length > 0).length === members
     })
   }
 

@@ -6,6 +6,7 @@ import { checkHistory } from '../../src/chaos/history/check.ts'
 import type { Recorder } from '../../src/chaos/history/recorder.ts'
 import { readBack } from '../../src/chaos/read-back.ts'
 import { totalsOf } from '../../src/chaos/totals.ts'
+import { type Delivery } from '../../src/chaos/clients/driver.ts'
 
 export interface Judged {
   readonly line: string
@@ -29,4 +30,9 @@ export async function judged(env: ClientEnv, recorder: Recorder, where: TopicAt)
       ...anomalies.map(({ name, where: place, text }) => `${name} in ${place}: ${text}`),
     ],
   }
+}
+
+export function describeDelivery({ n, partition, sentMs, settledMs, outcome, text }: Delivery): string {
+  const after = settledMs === undefined ? 'never' : `after ${(settledMs - sentMs).toFixed(0)} ms`
+  return `record ${n} of partition ${partition}, ${outcome ?? 'open'} ${after} ${text}`.trimEnd()
 }

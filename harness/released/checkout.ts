@@ -6,15 +6,15 @@ import { hash } from 'node:crypto'
 import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { type Release, RELEASES } from './releases.ts'
+import { ROOT, cachePath } from '../paths.ts'
 
-const root = path.resolve(import.meta.dirname, '../..')
-const cache = path.join(root, '.cache', 'released')
+const cache = cachePath('released')
 
 /** Why the released builds are not available in this checkout; undefined if they are. */
 export function whyMissing(): string | undefined {
   const missing = RELEASES.find(({ commit }) => {
     const args = ['cat-file', '-e', `${commit}^{commit}`]
-    return spawnSync('git', args, { cwd: root, stdio: 'ignore' }).status !== 0
+    return spawnSync('git', args, { cwd: ROOT, stdio: 'ignore' }).status !== 0
   })
   if (missing === undefined) return undefined
   return `release ${missing.version} (${missing.commit.slice(0, 7)}) is not in this checkout's history: run git fetch --unshallow`
@@ -23,7 +23,7 @@ export function whyMissing(): string | undefined {
 /** A checkout of the build, with its own dependencies, built as its own README says: `bin/chronik` in it runs it. */
 export function releasedBuild({ commit }: Release): string {
   return once(path.join(cache, commit), (fresh) => {
-    extract(commit, fresh, [])
+    extract(commit, fresh)
     execFileSync(process.execPath, ['tools/run.mjs', 'build'], { cwd: fresh, stdio: ['ignore', 2, 2] })
   })
 }
@@ -34,17 +34,18 @@ export function releasedBuild({ commit }: Release): string {
  */
 export function releasedSources({ commit }: Release): string {
   // They link to this checkout, and a cache may be shared with another one or moved.
-  const checkout = hash('sha256', root).slice(0, 8)
+  const checkout = hash('sha256', ROOT).slice(0, 8)
   const made = once(path.join(cache, `${commit}-sources-${checkout}`), (fresh) => {
     extract(commit, fresh, ['src', 'package.json'])
     rmSync(path.join(fresh, 'src', 'env'), { recursive: true })
-    symlinkSync(path.join(root, 'src', 'env'), path.join(fresh, 'src', 'env'))
+    symlinkSync(path.join(ROOT, 'src', 'env'), path.join(fresh, 'src', 'env'))
   })
   return path.join(made, 'src')
 }
 
-function extract(commit: string, directory: string, paths: readonly string[]): void {
-  const archive = execFileSync('git', ['archive', commit, ...paths], { cwd: root, maxBuffer: 512 << 20 })
+/** Extracts `paths`, or everything, of a commit or tree from the repository's history. */
+export function extract(commit: string, directory: string, paths: readonly string[] = []): void {
+  const archive = execFileSync('git', ['archive', commit, ...paths], { cwd: ROOT, maxBuffer: 512 << 20 })
   execFileSync('tar', ['-x', '-C', directory], { input: archive })
 }
 

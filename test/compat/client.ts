@@ -1,9 +1,8 @@
 // One client library as the runner sees it: a process that answers requests line by line (clients/host.py tells the
 // protocol), kept for the whole run. kcat, which is a command and not a library, has an adapter of its own (kcat.ts).
 
-import { spawn } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
+import { Program, userEnvironment } from '../../harness/program.ts'
 import { ended } from '../../src/chaos/processes/process.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
@@ -53,33 +52,20 @@ interface Waiting {
 
 export class HostClient implements Client {
   readonly name: string
-  private readonly child: ChildProcess
+  private readonly program: Program
   private readonly waiting = new Map<number, Waiting>()
-  private readonly said: string[] = []
   private nextId = 1
 
   constructor(name: string, command: string, args: readonly string[]) {
     this.name = name
     // Java's tools write only what the locale can say.
-    const env = { ...process.env, LC_ALL: 'C.UTF-8' }
-    this.child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'], env })
-    if (this.child.stdout === null || this.child.stderr === null) throw new Error('no pipes')
-    createInterface({ input: this.child.stdout }).on('line', (line) => this.take(line))
-    createInterface({ input: this.child.stderr }).on('line', (line) => {
-      this.said.push(line)
-      if (this.said.length > 20) this.said.shift()
-    })
-    this.child.on('error', (error) => this.fail(error))
-    this.child.on('exit', (code, signal) =>
-      this.fail(new Error(`${name} ended (${code ?? signal})\n${this.said.join('\n')}`)),
-    )
+    this.program = new Program(command, args, { env: userEnvironment({ LC_ALL: 'C.UTF-8' }) })
+    createInterface({ input: this.program.child.stdout! }).on('line', (line) => this.take(line))
+    void this.program.ended.then(({ code, signal }) => this.fail(this.program.failure(`ended with ${code ?? signal}`)))
   }
 
   private take(line: string): void {
-    if (!line.startsWith('{')) {
-      this.said.push(line)
-      return
-    }
+    if (!line.startsWith('{')) return
     const reply = JSON.parse(line) as { id: number; result?: unknown; error?: string }
     const waiting = this.waiting.get(reply.id)
     if (waiting === undefined) return
@@ -98,7 +84,7 @@ export class HostClient implements Client {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => {
         this.waiting.delete(id)
-        reject(new Error(`${this.name}: ${op} had no answer in ${timeoutMs} ms\n${this.said.join('\n')}`))
+        reject(this.program.failure(`${op} had no answer in ${timeoutMs} ms`))
       }, timeoutMs)
       this.waiting.set(id, {
         resolve: (result) => {
@@ -110,7 +96,7 @@ export class HostClient implements Client {
           reject(error)
         },
       })
-      this.child.stdin?.write(`${JSON.stringify({ id, op, ...fields })}\n`)
+      this.program.write(`${JSON.stringify({ id, op, ...fields })}\n`)
     })
   }
 
@@ -147,10 +133,7 @@ export class HostClient implements Client {
   }
 
   async close(): Promise<void> {
-    this.child.stdin?.end()
-    const timer = setTimeout(() => this.child.kill('SIGKILL'), 3_000)
-    await ended(this.child)
-    clearTimeout(timer)
+    await this.program.killUnless(this.program.endInput(), 3_000)
   }
 }
 

@@ -3,8 +3,8 @@
 
 import type { Browser, Page } from 'playwright-core'
 import { openPage } from '../../harness/browser.ts'
-import { sleep } from '../../src/chaos/processes/process.ts'
 import { isDeepStrictEqual } from 'node:util'
+import { waitFor } from '../../harness/wait.ts'
 
 const SAME_MS_MAX = 15_000
 
@@ -69,15 +69,13 @@ export class ConsolePage {
 
   /** What the page says becomes what the API says, within some seconds: either may lag a moment. */
   async same(what: string, seen: () => Promise<unknown>, wanted: () => Promise<unknown>): Promise<void> {
-    const endMs = Date.now() + SAME_MS_MAX
-    for (;;) {
-      const [here, there] = await Promise.all([seen(), wanted()])
-      if (isDeepStrictEqual(here, there)) return
-      if (Date.now() > endMs) {
-        throw new Error(`${what}: the page has ${show(here)}, the API ${show(there)}`)
-      }
-      await sleep(100)
+    let last: unknown[] = []
+    const describe = () => `${what}: the page has ${show(last[0])}, the API ${show(last[1])}`
+    const isSame = async () => {
+      last = await Promise.all([seen(), wanted()])
+      return isDeepStrictEqual(last[0], last[1])
     }
+    await waitFor(describe, SAME_MS_MAX, isSame, 100)
   }
 
   /** What the page complained of since the last time, but for what was to be expected. */

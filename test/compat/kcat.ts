@@ -1,18 +1,17 @@
 // kcat as a client of the suites. It reads and prints text, so records travel between delimiters that the data does not
 // contain, and come back with their lengths in front.
 
-import { spawn } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
+import { Program } from '../../harness/program.ts'
 import { Digest, readRecords } from './clients/host.ts'
 import type { Client, MemberStatus, PartitionDigest, ProduceJob } from './client.ts'
-import { ended, runOk, sleep, type Finished, type CommandOptions } from '../../src/chaos/processes/process.ts'
+import { runOk, sleep, type Finished, type CommandOptions } from '../../src/chaos/processes/process.ts'
 
 const keyDelimiter = '\x1f'
 const recordDelimiter = '\x1e'
 
 interface Member {
-  readonly child: ChildProcess
+  readonly program: Program
   assigned: number[]
   readonly received: Record<string, [number, number, number]>
 }
@@ -62,16 +61,16 @@ export class KcatClient implements Client {
     settings.push('auto.commit.interval.ms=200', 'partition.assignment.strategy=range')
     const options = settings.flatMap((setting) => ['-X', setting])
     const args = ['-b', this.bootstrap, ...options, '-u', '-f', '%p %o\\n', '-G', group, topic]
-    const child = spawn('kcat', args, { stdio: ['ignore', 'pipe', 'pipe'] })
-    const member: Member = { child, assigned: [], received: {} }
+    const program = new Program('kcat', args)
+    const member: Member = { program, assigned: [], received: {} }
     this.members.set(name, member)
-    createInterface({ input: child.stdout }).on('line', (line) => {
+    createInterface({ input: program.child.stdout! }).on('line', (line) => {
       const [partition = '', offset = ''] = line.split(' ')
       const entry = (member.received[partition] ??= [Number(offset), Number(offset), 0])
       entry[1] = Number(offset)
       entry[2]++
     })
-    createInterface({ input: child.stderr }).on('line', (line) => {
+    createInterface({ input: program.child.stderr! }).on('line', (line) => {
       if (!/^% Group .* rebalanced/.test(line)) return
       const list = /assigned: (.*)$/.exec(line)?.[1] ?? ''
       member.assigned = [...list.matchAll(/\[(\d+)\]/g)].map((match) => Number(match[1])).sort((a, b) => a - b)
@@ -90,11 +89,8 @@ export class KcatClient implements Client {
   }
 
   async leave(name: string): Promise<void> {
-    const { child } = this.member(name)
-    child.kill('SIGINT')
-    const timer = setTimeout(() => child.kill('SIGKILL'), 15_000)
-    await ended(child)
-    clearTimeout(timer)
+    const { program } = this.member(name)
+    await program.killUnless(program.stop('SIGINT'), 15_000)
     this.members.delete(name)
   }
 

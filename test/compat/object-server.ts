@@ -1,13 +1,11 @@
 // A real S3 server as a process: versitygw and rclone keep each object as a file in the directory of its bucket, so that tests see
 // what is there.
 
-import { spawn } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
 import { connect } from 'node:net'
-import { closeSync, existsSync, mkdirSync, openSync, readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
+import { Program } from '../../harness/program.ts'
 import { isFree } from '../../src/env/node/free-port.ts'
-import { ended, waitFor } from '../../src/chaos/processes/process.ts'
 import { serverCommands, type ServerKind } from './objects/server-commands.ts'
 
 export const ACCESS_KEY = 'compat'
@@ -25,7 +23,7 @@ export interface ObjectServerOptions {
 
 export class ObjectServer {
   readonly #options: ObjectServerOptions
-  #child: ChildProcess | undefined
+  #program: Program | undefined
 
   constructor(options: ObjectServerOptions) {
     this.#options = options
@@ -37,30 +35,17 @@ export class ObjectServer {
     mkdirSync(this.#buckets, { recursive: true })
     mkdirSync(this.#attributes, { recursive: true })
     if (!(await isFree(port))) throw new Error(`port ${port} is in use by another program`)
-    const out = openSync(this.#logFile, 'a')
+
     const [program, ...args] = serverCommands[kind]({ directory, port, accessKey: ACCESS_KEY, secretKey: SECRET_KEY })
-    const child = spawn(program, [...args, ...settings], {
-      stdio: ['ignore', out, out],
-      cwd: directory,
-      // Nothing of this machine's own environment; and nobody looks for keys of a cloud.
-      env: { HOME: directory, ACCESS_KEY, SECRET_KEY, AWS_EC2_METADATA_DISABLED: 'true' },
-    })
-    closeSync(out)
-    child.once('error', () => {}) // it never answers then, which is told below
-    process.once('exit', this.#kill)
-    this.#child = child
-    await waitFor('the S3 server to answer', 120_000, async () => {
-      if (child.exitCode !== null) throw new Error(`the S3 server ended:\n${this.#tail()}`)
-      return (await listens(port)) || undefined
-    })
+    // Nothing of this machine's own environment; and nobody looks for keys of a cloud.
+    const env = { HOME: directory, ACCESS_KEY, SECRET_KEY, AWS_EC2_METADATA_DISABLED: 'true' }
+    const logFile = path.join(directory, 'server.out')
+    this.#program = new Program(program, [...args, ...settings], { cwd: directory, env, logFile })
+    await this.#program.until('a connection', () => listens(port), { timeoutMs: 120_000, pollMs: 50 })
   }
 
   async stop(): Promise<void> {
-    process.off('exit', this.#kill)
-    if (this.#child === undefined) return
-    this.#kill()
-    await ended(this.#child)
-    this.#child = undefined
+    await this.#program?.kill()
   }
 
   /** A bucket is a directory. */
@@ -88,18 +73,6 @@ export class ObjectServer {
 
   get #attributes(): string {
     return path.join(this.#options.directory, 'attributes')
-  }
-
-  get #logFile(): string {
-    return path.join(this.#options.directory, 'server.out')
-  }
-
-  #tail(): string {
-    return existsSync(this.#logFile) ? readFileSync(this.#logFile, 'utf8').slice(-1500) : ''
-  }
-
-  readonly #kill = (): void => {
-    this.#child?.kill('SIGKILL')
   }
 }
 

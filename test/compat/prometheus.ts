@@ -1,10 +1,8 @@
 // A real Prometheus as a process, and what the suite asks of it over its HTTP API.
 
-import { spawn } from 'node:child_process'
-import type { ChildProcess } from 'node:child_process'
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { ended, waitFor } from '../../src/chaos/processes/process.ts'
+import { Program } from '../../harness/program.ts'
 
 export interface Sample {
   readonly metric: Readonly<Record<string, string>>
@@ -42,7 +40,7 @@ export interface PrometheusOptions {
 
 export class Prometheus {
   readonly #options: PrometheusOptions
-  #child: ChildProcess | undefined
+  #program: Program | undefined
 
   constructor(options: PrometheusOptions) {
     this.#options = options
@@ -62,31 +60,17 @@ export class Prometheus {
         scrape_configs: [{ job_name: job, static_configs: [{ targets }] }],
       }),
     )
-    const out = openSync(this.#logFile, 'a')
-    const child = spawn(
-      'prometheus',
-      [
-        `--config.file=${config}`,
-        `--storage.tsdb.path=${path.join(directory, 'data')}`,
-        `--web.listen-address=127.0.0.1:${port}`,
-      ],
-      { stdio: ['ignore', out, out], cwd: directory },
-    )
-    closeSync(out)
-    child.once('error', () => {}) // it never answers then, which is told below
-    process.once('exit', this.#kill)
-    this.#child = child
-    await waitFor('Prometheus to answer', 20_000, async () => {
-      if (child.exitCode !== null) throw new Error(`Prometheus ended:\n${this.#tail()}`)
-      return (await this.#isReady()) || undefined
-    })
+    const args = [
+      `--config.file=${config}`,
+      `--storage.tsdb.path=${directory}/data`,
+      `--web.listen-address=127.0.0.1:${port}`,
+    ]
+    this.#program = new Program('prometheus', args, { cwd: directory, logFile: path.join(directory, 'prometheus.out') })
+    await this.#program.until('readiness', () => this.#isReady(), { timeoutMs: 20_000, pollMs: 50 })
   }
 
   async stop(): Promise<void> {
-    process.off('exit', this.#kill)
-    if (this.#child === undefined) return
-    this.#kill()
-    await ended(this.#child)
+    await this.#program?.kill()
   }
 
   /** The answer to an instant query; fails with what Prometheus says where it is not valid. */
@@ -128,17 +112,5 @@ export class Prometheus {
 
   get #url(): string {
     return `http://127.0.0.1:${this.#options.port}`
-  }
-
-  get #logFile(): string {
-    return path.join(this.#options.directory, 'prometheus.out')
-  }
-
-  #tail(): string {
-    return readFileSync(this.#logFile, 'utf8').slice(-1500)
-  }
-
-  readonly #kill = (): void => {
-    this.#child?.kill('SIGKILL')
   }
 }

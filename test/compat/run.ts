@@ -3,21 +3,21 @@
 //   --records N              at most N stanzas of the package index in the main job
 //   --only PATTERN           only tests whose name matches
 //   --directory D, --port P  where the server's data go, and its port; other servers of the suites take the next ones
+//   --list                   print the names of the suites
 // The last line is `N passed, N failed`; the exit code is 0 only without failures. With CI=true a skip is a failure.
 
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { commandLine } from '../../harness/command-line.ts'
-import { kafkaLibraries, provide, type Need } from '../../harness/install/provide.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { KafkaServer, supportedApis } from '../../harness/kafka/kafka-server.ts'
-import { ChronikServer, type Server } from '../../src/chaos/processes/server.ts'
+import { supportedApis, serverOf } from '../../harness/kafka/kafka-server.ts'
 import { clientNames, clientNeeds, Context, type Suite, type Test } from './suite.ts'
 import { suites } from './suites.ts'
 import { compactionSuite } from './suites/compaction.ts'
 import { groupsSuite } from './suites/groups.ts'
 import { packagesSuite } from './suites/packages.ts'
+import { provideForSuite, type SuiteNeed } from './needs.ts'
 
 const { values: options, positionals } = commandLine(import.meta.filename, {
   allowPositionals: true,
@@ -27,6 +27,7 @@ const { values: options, positionals } = commandLine(import.meta.filename, {
     only: { type: 'string', default: '' },
     directory: { type: 'string' },
     port: { type: 'string' },
+    list: { type: 'boolean', default: false },
   },
 })
 
@@ -54,6 +55,10 @@ class Tally {
 }
 
 async function main(): Promise<number> {
+  if (options.list) {
+    for (const { name } of suites) console.log(name)
+    return 0
+  }
   const unknown = positionals.filter((name) => !suites.some((suite) => suite.name === name))
   if (unknown.length > 0) {
     console.error(`no such suite: ${unknown.join(', ')}. There are: ${suites.map(({ name }) => name).join(', ')}`)
@@ -64,7 +69,8 @@ async function main(): Promise<number> {
   const missing = await install(chosen, tally)
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-compat-'))
   mkdirSync(directory, { recursive: true })
-  const server = await newServer(path.join(directory, 'server'))
+  const port = options.port === undefined ? await freePorts(2) : Number(options.port)
+  const server = serverOf(options.server, { directory: path.join(directory, 'server'), port })
   const available = clientNames.filter((name) => clientNeeds[name].every((need) => !missing.has(need)))
   const context = new Context(server, directory, available, {
     records: Number(options.records),
@@ -86,25 +92,19 @@ async function main(): Promise<number> {
 }
 
 /** Installs what the chosen suites need; returns what can't be had. */
-async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<Need>> {
+async function install(chosen: readonly Suite[], tally: Tally): Promise<Set<SuiteNeed>> {
   const wanted = new Set(chosen.flatMap((suite) => suite.needs))
   if ([groupsSuite, packagesSuite, compactionSuite].some((suite) => chosen.includes(suite)))
     for (const name of clientNames) for (const need of clientNeeds[name]) wanted.add(need)
   if (options.server === 'kafka') wanted.add('java')
-  const missing = new Set<Need>()
+  const missing = new Set<SuiteNeed>()
   for (const need of wanted) {
-    const why = await provide(need)
+    const why = await provideForSuite(need)
     if (why === undefined) continue
     missing.add(need)
     tally.skip(`everything that needs ${need}: ${why}`)
   }
   return missing
-}
-
-async function newServer(directory: string): Promise<Server> {
-  const port = options.port === undefined ? await freePorts(2) : Number(options.port)
-  if (options.server === 'kafka') return new KafkaServer({ directory, port }, kafkaLibraries)
-  return new ChronikServer({ directory, port })
 }
 
 async function runSuite(suite: Suite, context: Context, tally: Tally): Promise<void> {

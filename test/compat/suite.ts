@@ -3,12 +3,13 @@
 import kafkajs from 'kafkajs'
 import type { ITopicConfig } from 'kafkajs'
 import path from 'node:path'
+import { Program, type ProgramOptions } from '../../harness/program.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { HostClient, JavaClient, type Client } from './client.ts'
-import { javaClasses, kafkaLibraries, type Need } from '../../harness/install/provide.ts'
 import { KcatClient } from './kcat.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { waitFor } from '../../src/chaos/processes/process.ts'
 import type { Server } from '../../src/chaos/processes/server.ts'
+import { javaClients, type SuiteNeed } from './needs.ts'
 
 export interface Test {
   readonly name: string
@@ -21,7 +22,7 @@ export interface Test {
 
 export interface Suite {
   readonly name: string
-  readonly needs: readonly Need[]
+  readonly needs: readonly SuiteNeed[]
   tests(context: Context): Promise<readonly Test[]> | readonly Test[]
 }
 
@@ -36,7 +37,7 @@ export const clientNames: readonly ClientName[] = [
 ]
 
 /** What must be on the machine for a client; the npm packages always are. */
-export const clientNeeds: Readonly<Record<ClientName, readonly Need[]>> = {
+export const clientNeeds: Readonly<Record<ClientName, readonly SuiteNeed[]>> = {
   kcat: ['kcat'],
   confluent: ['confluent'],
   'kafka-python': ['kafka-python'],
@@ -63,7 +64,7 @@ export class Context {
   private readonly stamp: string
   private topics = 0
   private portsTaken = 0
-  private atSuiteEnd: (() => Promise<void>)[] = []
+  private atSuiteEnd: (() => Promise<unknown>)[] = []
 
   constructor(server: Server, directory: string, available: readonly ClientName[], options: ContextOptions) {
     this.server = server
@@ -88,8 +89,15 @@ export class Context {
   }
 
   /** For what a suite has started by itself. */
-  afterSuite(close: () => Promise<void>): void {
+  afterSuite(close: () => Promise<unknown>): void {
     this.atSuiteEnd.push(close)
+  }
+
+  /** Starts a program that is killed at the end of the suite. */
+  start(command: string, args: readonly string[], options: ProgramOptions = {}): Program {
+    const program = new Program(command, args, { cwd: this.directory, ...options })
+    this.afterSuite(() => program.kill())
+    return program
   }
 
   async endSuite(): Promise<void> {
@@ -124,7 +132,7 @@ export class Context {
       const names = topics.map(({ topic }) => topic)
       await waitFor(`metadata of ${names.join(', ')}`, 10_000, async () => {
         const listed = await admin.listTopics()
-        return names.every((name) => listed.includes(name)) ? true : undefined
+        return names.every((name) => listed.includes(name))
       })
     })
   }
@@ -183,9 +191,8 @@ export function startClient(name: ClientName, bootstrap: string): Client {
     case 'platformatic':
       return new HostClient(name, process.execPath, [program('platformatic.ts'), bootstrap])
     case 'java': {
-      const classpath = `${javaClasses()}:${path.join(kafkaLibraries, '*')}`
       const quiet = ['-Dorg.apache.logging.log4j.level=OFF', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx768m']
-      return new JavaClient(name, 'java', [...quiet, '-cp', classpath, 'Host', bootstrap])
+      return new JavaClient(name, 'java', [...quiet, '-cp', javaClients.path, 'Host', bootstrap])
     }
   }
 }

@@ -2,8 +2,8 @@
 
 import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../../harness/wait.ts'
 import { ClusterProcesses, PORTS } from '../../src/chaos/processes/nodes.ts'
-import { waitFor } from '../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../src/chaos/processes/server.ts'
 import type { Client, PartitionDigest } from './client.ts'
 import { check } from './clients/host.ts'
@@ -84,10 +84,8 @@ export class TieredTopic {
       to: input.count,
       partitions: PARTITIONS,
     })
-    await waitFor(
-      'old records to be in the bucket alone',
-      MOVED_MS_MAX,
-      () => this.cluster.ids.every((id) => this.#firstOnDisk(id).every((first) => first > 0)) || undefined,
+    await waitFor('old records to be in the bucket alone', MOVED_MS_MAX, () =>
+      this.cluster.ids.every((id) => this.#firstOnDisk(id).every((first) => first > 0)),
     )
   }
 

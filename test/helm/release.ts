@@ -1,7 +1,7 @@
 // One Helm release in the namespace `shop`, on an API server without kubelets.
 
 import assert from 'node:assert/strict'
-import { waitFor } from '../../src/chaos/processes/process.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { chart, type Charts, type HelmVersion } from './charts.ts'
 
 export class Release {
@@ -35,7 +35,7 @@ export class Release {
   async untilPods(count: number): Promise<void> {
     await waitFor('the pods', 20_000, async () => {
       const replicas = await this.get(`statefulset/${this.name}`, '{.status.replicas}')
-      return Number(replicas) === count || undefined
+      return Number(replicas) === count
     })
   }
 

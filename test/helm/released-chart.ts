@@ -1,18 +1,15 @@
 // The chart of a release, from the repository's history.
 
-import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
+import { extract } from '../../harness/released/checkout.ts'
 import { FIRST_RELEASE, type Release, RELEASE_0_2 } from '../../harness/released/releases.ts'
 
 /** Extracts it below `directory`, and returns its path. Version 0.1.0 had no chart, and gets the first one. */
 export function releasedChart(directory: string, release: Release): string {
   const { version, commit } = release === FIRST_RELEASE ? RELEASE_0_2 : release
   const chart = path.join(directory, `chart-${version}`)
-  const archive = execFileSync('git', ['archive', `${commit}:ops/helm/chronik`], {
-    cwd: path.resolve(import.meta.dirname, '../..'),
-  })
   mkdirSync(chart, { recursive: true })
-  execFileSync('tar', ['-x', '-C', chart], { input: archive })
+  extract(`${commit}:ops/helm/chronik`, chart)
   return chart
 }

@@ -2,11 +2,11 @@
 
 import { existsSync } from 'node:fs'
 import path from 'node:path'
-import { run } from '../../src/chaos/processes/process.ts'
-import { installFromConda } from '../../harness/install/conda.ts'
-import { provide } from '../../harness/install/provide.ts'
+import { cachePath } from '../../harness/paths.ts'
+import { provide, installFromConda, whyFailed } from '../../harness/install/provide.ts'
+import { runOk } from '../../src/chaos/processes/process.ts'
 
-const cache = path.resolve(import.meta.dirname, '../../.cache/helm')
+const cache = cachePath('helm')
 const helm3Directory = path.join(cache, 'helm-3.15')
 export const helm3 = path.join(helm3Directory, 'bin/helm')
 
@@ -41,14 +41,6 @@ export async function installTools(): Promise<string | undefined> {
 async function downloadTypes(): Promise<string | undefined> {
   if (typeFiles.every((file) => existsSync(file))) return undefined
   const wanted = modules.map(([module]) => module)
-  try {
-    const done = await run('go', ['mod', 'download', ...wanted], {
-      env: { GOMODCACHE: moduleCache, GOFLAGS: '-modcacherw' },
-      cwd: cache,
-      timeoutMs: 300_000,
-    })
-    return done.code === 0 ? undefined : `no types of other projects: ${done.stderr.trim()}`
-  } catch (error) {
-    return `no types of other projects: ${String(error)}`
-  }
+  const env = { GOMODCACHE: moduleCache, GOFLAGS: '-modcacherw' }
+  return whyFailed(runOk('go', ['mod', 'download', ...wanted], { env, cwd: cache, timeoutMs: 300_000 }))
 }

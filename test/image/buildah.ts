@@ -1,9 +1,10 @@
 // Buildah, which builds images without a service: for the Dockerfile as it is, on machines where no container can be started.
 
 import path from 'node:path'
+import { cachePath } from '../../harness/paths.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 
-export const cacheDirectory = path.resolve(import.meta.dirname, '../../.cache/image')
+export const cacheDirectory = cachePath('image')
 
 const BUILD_MS_MAX = 600_000
 

@@ -1,8 +1,8 @@
 // What ops/image/compose.yaml says, as Docker's own program reads it.
 
 import path from 'node:path'
+import { installFromConda } from '../../harness/install/provide.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
-import { installFromConda } from '../../harness/install/conda.ts'
 import { cacheDirectory } from './buildah.ts'
 
 const directory = path.join(cacheDirectory, 'docker-compose')

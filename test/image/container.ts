@@ -1,10 +1,10 @@
 // Runs programs of the image as a container engine does: as the first process of their own namespaces, on a root that nobody can
 // write to, with a network that others reach from outside. It needs no engine, but the world that run.ts makes.
 
-import { type ChildProcess, spawn } from 'node:child_process'
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { run, waitFor, type Finished } from '../../src/chaos/processes/process.ts'
+import { Program, signalProcess } from '../../harness/program.ts'
+import { run, type Finished } from '../../src/chaos/processes/process.ts'
 import type { ImageRoot } from './root.ts'
 
 /**
@@ -80,23 +80,19 @@ export class ContainerEngine {
     const environment = { ...config.environment, ...options.environment }
     const mounts = { ...options.volumes, '/etc/hosts': this.#hosts }
     const namespaces = ['--net', '--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child']
-    const child = spawn(
-      'unshare',
-      [
-        ...[...namespaces, '/bin/sh', '-c', PREPARE, 'prepare'],
-        ...[own, directory, `${number}`, options.temporary === true ? 'yes' : ''],
-        ...Object.entries(mounts).flatMap(([inside, outside]) => [outside, inside]),
-        '--',
-        ...Object.entries(environment).map(([name, value]) => `${name}=${value}`),
-        ...['/usr/bin/unshare', `--root=${own}/root`, `--wd=${config.workingDirectory}`],
-        ...[`--setgid=${gid}`, `--setuid=${uid}`],
-        ...(options.entrypoint ?? config.entrypoint),
-        ...(options.args ?? (options.entrypoint === undefined ? config.command : [])),
-      ],
-      { stdio: ['ignore', 'pipe', 'pipe'] },
-    )
+    const program = new Program('unshare', [
+      ...[...namespaces, '/bin/sh', '-c', PREPARE, 'prepare'],
+      ...[own, directory, `${number}`, options.temporary === true ? 'yes' : ''],
+      ...Object.entries(mounts).flatMap(([inside, outside]) => [outside, inside]),
+      '--',
+      ...Object.entries(environment).map(([name, value]) => `${name}=${value}`),
+      ...['/usr/bin/unshare', `--root=${own}/root`, `--wd=${config.workingDirectory}`],
+      ...[`--setgid=${gid}`, `--setuid=${uid}`],
+      ...(options.entrypoint ?? config.entrypoint),
+      ...(options.args ?? (options.entrypoint === undefined ? config.command : [])),
+    ])
     const enter = ['--all', '--root', '--wd', `--setgid=${gid}`, `--setuid=${uid}`]
-    return new Container(child, { address, enter, environment })
+    return new Container(program, { address, enter, environment })
   }
 }
 
@@ -111,40 +107,20 @@ export class Container {
   readonly address: string
   /** Resolves to the exit code. */
   readonly ended: Promise<number>
-  /** What it has printed. */
-  output = ''
-  readonly #child: ChildProcess
+  readonly program: Program
   readonly #inside: Inside
 
-  constructor(child: ChildProcess, inside: Inside) {
-    this.#child = child
+  constructor(program: Program, inside: Inside) {
+    this.program = program
     this.#inside = inside
     this.address = inside.address
-    for (const stream of [child.stdout, child.stderr]) {
-      stream?.on('data', (chunk: Buffer) => (this.output += chunk.toString()))
-    }
-    this.ended = new Promise((resolve) => {
-      child.on('close', (code) => resolve(code ?? -1))
-    })
-  }
-
-  /** Resolves once it has printed this. */
-  async said(text: string): Promise<void> {
-    await waitFor(`${text} in what the container says`, 30_000, () => {
-      if (this.output.includes(text)) return true
-      if (this.#child.exitCode !== null) throw new Error(`the container ended:\n${this.output}`)
-      return undefined
-    })
+    this.ended = program.ended.then(({ code }) => code ?? -1)
   }
 
   /** As `docker kill --signal`: to the first process alone, unless it has ended. Resolves to the exit code. */
   signal(name: NodeJS.Signals): Promise<number> {
     const first = this.#firstProcess()
-    try {
-      if (first !== undefined) process.kill(first, name)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
-    }
+    if (first !== undefined) signalProcess(first, name)
     return this.ended
   }
 
@@ -156,7 +132,7 @@ export class Container {
   }
 
   #firstProcess(): number | undefined {
-    const found = readdirSync('/proc').find((name) => parentOf(name) === this.#child.pid)
+    const found = readdirSync('/proc').find((name) => parentOf(name) === this.program.pid)
     return found === undefined ? undefined : Number(found)
   }
 }

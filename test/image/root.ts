@@ -1,7 +1,8 @@
 // The image's own root file system, built from the Dockerfile, for tests that run programs in it without a container engine.
 
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { createOnce } from '../../harness/install/cache.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import { baseImage } from './base.ts'
 import { buildah, cacheDirectory, inContainer } from './buildah.ts'
@@ -34,10 +35,8 @@ export async function imageRoot(): Promise<ImageRoot> {
     const config = configOf(await buildah('inspect', '--type', 'image', image))
     await inContainer(image, async (container) => {
       const from = await buildah('mount', container)
-      const staging = `${directory}.${process.pid}`
-      await runOk('cp', ['-a', from, staging])
       rmSync(directory, { recursive: true, force: true })
-      renameSync(staging, directory)
+      await createOnce(directory, (staging) => runOk('cp', ['-a', from, staging]))
     })
     await buildah('rmi', image)
     writeFileSync(description, JSON.stringify(config))

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { after, describe, test } from 'node:test'
 import kafkajs from 'kafkajs'
-import { killAll, NodeProcess } from '../node/node-process.ts'
-import { waitFor } from '../../src/chaos/processes/process.ts'
+import { Program, killAll } from '../../harness/program.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { VERSION } from '../../src/base/version.ts'
 import { type Container, ContainerEngine } from './container.ts'
 import { composeServices, type Service } from './compose.ts'
@@ -130,26 +130,26 @@ describe('a container', () => {
   test('knows its version without a home directory and temporary files', async () => {
     const container = engine.start({ args: ['--version'] })
     assert.equal(await container.ended, 0)
-    assert.equal(container.output, `${VERSION}\n`)
+    assert.equal(container.program.output, `${VERSION}\n`)
   })
 
   test('says what to add where the address for clients is missing', async () => {
     const container = engine.start({ volumes: volumeOf('no-address') })
     assert.equal(await container.ended, 2)
-    assert.match(container.output, /^chronik: .* add -e CHRONIK_ADVERTISED_KAFKA=localhost:9092 .*\n$/)
+    assert.match(container.program.output, /^chronik: .* add -e CHRONIK_ADVERTISED_KAFKA=localhost:9092 .*\n$/)
   })
 
   test('says whose the volume must be', async () => {
     const container = engine.start({ environment: ADDRESS, volumes: volumeOf('of-root', 0) })
     assert.equal(await container.ended, 1)
-    assert.match(container.output, /user 65534 may not write to \/var\/lib\/chronik\/.*\n$/)
+    assert.match(container.program.output, /user 65534 may not write to \/var\/lib\/chronik\/.*\n$/)
   })
 
   test('answers clients on the host, stops in time, and the next one has the data', async () => {
     const volumes = volumeOf('data')
     for (const round of [1, 2]) {
       const container = engine.start({ environment: ADDRESS, volumes })
-      await container.said('is ready')
+      await container.program.says(/is ready/, 30_000)
       await using _port = await publish(9092, { address: container.address, port: 9092 })
       await produce(`record ${round}`, 'localhost:9092')
       const seen = await container.execute('chronik', 'topic', 'list')
@@ -158,7 +158,7 @@ describe('a container', () => {
         assert.deepEqual(await readAll(2, 'localhost:9092'), ['record 1', 'record 2'])
       }
       const startedMs = Date.now()
-      assert.equal(await container.signal('SIGTERM'), 0, container.output)
+      assert.equal(await container.signal('SIGTERM'), 0, container.program.output)
       console.log(`stopped after ${Date.now() - startedMs} ms`)
     }
   })
@@ -168,7 +168,7 @@ describe('a container', () => {
     // Until the command runs, nobody listens, and the signal has no effect.
     const timer = setInterval(() => void container.signal('SIGTERM'), 100)
     const code = await container.ended.finally(() => clearInterval(timer))
-    assert.equal(code, 143, container.output)
+    assert.equal(code, 143, container.program.output)
   })
 })
 
@@ -201,7 +201,7 @@ test('the services of compose.yaml are a cluster that the host reaches', async (
     }
   }
   for (const [node, { healthcheck }] of nodes) {
-    await node.said('is ready')
+    await node.program.says(/is ready/, 30_000)
     const [, ...check] = healthcheck?.test ?? []
     // An engine asks again, too: a node is not ready during an election.
     await waitFor('a healthy node', 60_000, async () => (await node.execute(...check)).code === 0 || undefined)
@@ -224,7 +224,7 @@ test('the image for the other kind of processor serves clients, too', async () =
   const [command, ...args] = emulator
   args.push(path.join(root, 'usr/bin/node'), path.join(root, 'opt/chronik/dist/cli/main.js'))
   args.push('start', '--kafka', '127.0.0.1:9092', '--data-dir', path.join(directory, 'emulated'))
-  const node = await new NodeProcess(command, args).ready()
+  const node = await new Program(command, args).ready()
   await produce('emulated', 'localhost:9092')
   assert.deepEqual(await readAll(1, 'localhost:9092'), ['emulated'])
   assert.deepEqual(await node.stop(), { code: 0, signal: null })

@@ -6,6 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
+import { CHRONIK } from '../../harness/paths.ts'
+import { killAll, Program } from '../../harness/program.ts'
 import { asNodeId } from '../../src/base/brand.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { Cluster } from '../../src/client/cluster.ts'
@@ -15,7 +17,6 @@ import { DiallerHandshake, type DiallerStep } from '../../src/peers/transport/ha
 import { NONCE_BYTES } from '../../src/peers/transport/handshake-messages.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { killAll, startNode } from './node-process.ts'
 
 const SECRET = 'of the cluster of this test'
 const folder = mkdtempSync(join(tmpdir(), 'chronik-cluster-encryption-'))
@@ -53,12 +54,14 @@ test('records of a cluster that encrypts', { timeout: 60_000 }, async () => {
   const ids = [0, 1, 2]
   const first = await freePorts(6)
   const peers = ids.map((i) => `${i + 1}@127.0.0.1:${first + i}`).join(',')
-  const nodes = ids.map((i) =>
-    startNode(
-      ...['--node-id', `${i + 1}`, '--data-dir', join(folder, `${i}`), '--peers', peers],
-      ...['--kafka', `127.0.0.1:${first + 3 + i}`, '--cluster-secret-file', secret],
-      ...['--set', 'chronik.cluster.encryption=required'],
-    ),
+  const nodes = ids.map(
+    (i) =>
+      new Program(CHRONIK, [
+        ...['start', '--http', 'off'],
+        ...['--node-id', `${i + 1}`, '--data-dir', join(folder, `${i}`), '--peers', peers],
+        ...['--kafka', `127.0.0.1:${first + 3 + i}`, '--cluster-secret-file', secret],
+        ...['--set', 'chronik.cluster.encryption=required'],
+      ]),
   )
   await Promise.all(nodes.map((node) => node.ready()))
   const bootstrap = [{ host: '127.0.0.1', port: first + 3 }]

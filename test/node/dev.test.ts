@@ -6,11 +6,12 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { waitFor } from '../../harness/wait.ts'
+import { ROOT, CHRONIK } from '../../harness/paths.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { isGone } from '../../src/env/node/testing/process-state.ts'
-import { killAll, NodeProcess, root, withoutRunner } from './node-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-dev-'))
 after(() => {
@@ -18,10 +19,8 @@ after(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-const chronik = join(root, 'bin', 'chronik')
-
 interface Dev {
-  readonly process: NodeProcess
+  readonly process: Program
   readonly directory: string
   readonly kafka: string
   readonly http: string
@@ -33,14 +32,14 @@ async function startDev(name: string, nodes: 1 | 3, more: readonly string[] = []
   const directory = join(folder, name)
   const ports = ['--kafka-port', kafka, '--raft-port', raft, '--http-port', http].map(String)
   const args = ['dev', '--nodes', String(nodes), '--data-dir', directory, ...ports, ...more]
-  const process = new NodeProcess(chronik, args, { group: true })
+  const process = new Program(CHRONIK, args, { group: true })
   await process.ready()
   return { process, directory, kafka: `127.0.0.1:${kafka}`, http: `127.0.0.1:${http}` }
 }
 
 async function tell({ directory }: Dev, ...args: readonly string[]): Promise<string> {
   const all = ['dev', ...args, '--data-dir', directory]
-  const { stdout } = await promisify(execFile)(chronik, all, { env: withoutRunner(process.env) })
+  const { stdout } = await promisify(execFile)(CHRONIK, all, { env: userEnvironment() })
   return stdout
 }
 
@@ -53,14 +52,8 @@ async function pids(dev: Dev): Promise<number[]> {
   return (await nodesOf(dev)).flatMap(({ pid }) => (pid === null ? [] : [pid]))
 }
 
-async function allGone(left: readonly number[], withinMs: number): Promise<void> {
-  const untilMs = performance.now() + withinMs
-  for (const pid of left) {
-    while (!(await isGone(pid))) {
-      assert.ok(performance.now() < untilMs, `process ${pid} is left after ${withinMs} ms`)
-      await sleep(20)
-    }
-  }
+async function assertGone(left: readonly number[]): Promise<void> {
+  for (const pid of left) assert.ok(await isGone(pid), `process ${pid} is left`)
 }
 
 test('Ctrl-C stops all of it within 2 s; the data stays', { timeout: 60_000 }, async () => {
@@ -70,7 +63,7 @@ test('Ctrl-C stops all of it within 2 s; the data stays', { timeout: 60_000 }, a
   const startedMs = performance.now()
   assert.deepEqual(await dev.process.stop('SIGINT'), { code: 0, signal: null })
   assert.ok(performance.now() - startedMs < 2000, 'stopping took too long')
-  await allGone(left, 0)
+  await assertGone(left)
   const again = await startDev('kept', 3)
   assert.match(again.process.stdout, /kept from an earlier start/)
   assert.deepEqual(await again.process.stop('SIGTERM'), { code: 0, signal: null })
@@ -80,8 +73,8 @@ test('what was written before all were killed is there when they are back', { ti
   const dev = await startDev('killed', 3)
   const environment = { CHRONIK_BOOTSTRAP: dev.kafka, CHRONIK_CLUSTER_HTTP: dev.http }
   const run = async (args: readonly string[], input = ''): Promise<string> => {
-    const env = { ...withoutRunner(process.env), ...environment }
-    const running = promisify(execFile)(chronik, [...args, '--timeout', '60'], { env })
+    const env = userEnvironment(environment)
+    const running = promisify(execFile)(CHRONIK, [...args, '--timeout', '60'], { env })
     running.child.stdin?.end(input)
     return (await running).stdout
   }
@@ -90,7 +83,7 @@ test('what was written before all were killed is there when they are back', { ti
   await tell(dev, 'kill', 'all')
   assert.deepEqual(await pids(dev), [])
   await tell(dev, 'restart', 'all')
-  while (!(await nodesOf(dev)).every(({ ready }) => ready)) await sleep(100)
+  await waitFor('all nodes', 120_000, async () => (await nodesOf(dev)).every(({ ready }) => ready), 100)
   assert.equal(await run(['consume', 'orders', '--until-end']), 'one\ntwo\n')
   const status = JSON.parse(await run(['cluster', 'status', '--json'])) as {
     nodes: { nodeId: number; replicas: number }[]
@@ -110,9 +103,9 @@ test('nodes end when their supervisor is killed, and it can start again', { time
     const left = await pids(dev)
     if (paused) await tell(dev, 'pause', '1')
     // The supervisor alone, not its group.
-    process.kill(dev.process.child.pid ?? assert.fail('no pid'), 'SIGKILL')
-    const again = await new NodeProcess(chronik, dev.process.child.spawnargs.slice(1), { group: true }).ready()
-    await allGone(left, 0)
+    process.kill(dev.process.pid, 'SIGKILL')
+    const again = await new Program(CHRONIK, dev.process.child.spawnargs.slice(1), { group: true }).ready()
+    await assertGone(left)
     await again.stop()
   }
 })
@@ -122,17 +115,17 @@ test('a secured cluster lets in whom its lines to paste make', { timeout: 60_000
     const lines = dev.process.stdout.split('\n')
     const ours = lines.filter((line) => /^export |chronik (topic|user|produce|consume) /.test(line))
     assert.equal(ours.length, 5)
-    const env = { ...withoutRunner(process.env), CHRONIK_BOOTSTRAP: dev.kafka }
+    const env = userEnvironment({ CHRONIK_BOOTSTRAP: dev.kafka })
     const run = promisify(execFile)
-    return (await run('sh', ['-euc', ours.join('\n')], { env, cwd: root })).stdout
+    return (await run('sh', ['-euc', ours.join('\n')], { env, cwd: ROOT })).stdout
   }
   const dev = await startDev('secured', 1, ['--secure'])
   assert.equal(await paste(dev), 'hello\n')
   await dev.process.stop()
   // It stays secured, whether one says so again or not.
   const again = await startDev('secured', 1)
-  const env = { ...withoutRunner(process.env), CHRONIK_BOOTSTRAP: again.kafka }
-  const stranger = promisify(execFile)(chronik, ['topic', 'list', '--timeout', '5'], { env })
+  const env = userEnvironment({ CHRONIK_BOOTSTRAP: again.kafka })
+  const stranger = promisify(execFile)(CHRONIK, ['topic', 'list', '--timeout', '5'], { env })
   await assert.rejects(stranger, /--command-config FILE/)
   await again.process.stop()
 })

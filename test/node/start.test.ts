@@ -8,9 +8,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { promisify } from 'node:util'
+import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { ROOT, CHRONIK } from '../../harness/paths.ts'
 import { QUICKSTART_TOPIC, quickstarts } from '../../src/cli/start/quickstart.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { killAll, root, startNode, withoutRunner } from './node-process.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-node-'))
 after(() => {
@@ -20,17 +21,21 @@ after(() => {
 
 const run = promisify(execFile)
 
+/** HTTP is off unless asked for. */
+const startNode = (...args: string[]) =>
+  new Program(CHRONIK, ['start', ...(args.includes('--http') ? [] : ['--http', 'off']), ...args])
+
 async function readAll(port: number): Promise<string> {
   const args = ['consume', QUICKSTART_TOPIC, '-b', `127.0.0.1:${port}`, '--until-end', '--quiet']
-  const { stdout } = await run(join(root, 'bin', 'chronik'), args, { env: withoutRunner(process.env) })
+  const { stdout } = await run(CHRONIK, args, { env: userEnvironment() })
   return stdout
 }
 
 async function paste(port: number): Promise<void> {
   const hint = quickstarts(`127.0.0.1:${port}`).find(({ client }) => client === 'node')
   assert.ok(hint)
-  const env = withoutRunner(process.env)
-  await run('sh', ['-c', hint.text], { cwd: root, env })
+  const env = userEnvironment()
+  await run('sh', ['-c', hint.text], { cwd: ROOT, env })
 }
 
 test('the lines for Node work; what they wrote outlives a stop and a kill', { timeout: 60_000 }, async () => {

@@ -5,8 +5,9 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { killAll, NodeProcess, root } from './node-process.ts'
+import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { waitFor } from '../../harness/wait.ts'
+import { CHRONIK } from '../../harness/paths.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-supervised-'))
 after(() => {
@@ -22,20 +23,20 @@ test('a node tells when it serves, lives and stops', { timeout: 30_000 }, async 
   const script = `#!/bin/sh\necho "$@" >>${heard}\n`
   writeFileSync(join(folder, 'systemd-notify'), script, { mode: 0o755 })
   const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'data')]
-  const node = new NodeProcess(join(root, 'bin', 'chronik'), ['start', ...options], {
-    environment: {
+  const node = new Program(CHRONIK, ['start', ...options], {
+    env: userEnvironment({
       PATH: `${folder}:${process.env['PATH']}`,
       NOTIFY_SOCKET: join(folder, 'socket'),
       WATCHDOG_USEC: '400000',
-    },
+    }),
   })
   const news = (): string[] => readFileSync(heard, 'utf8').split('\n').slice(0, -1)
   const ready = (): number => news().findIndex((line) => /^READY=1 STATUS=serving\b/.test(line))
   await node.ready()
-  while (ready() < 0 || news().length < ready() + 3) await sleep(10)
+  await waitFor('two signs of life', 30_000, () => ready() >= 0 && news().length >= ready() + 3)
   assert.match(news()[0] ?? '', /^STATUS=not ready: .* EXTEND_TIMEOUT_USEC=\d+$/)
   assert.deepEqual(await node.stop(), { code: 0, signal: null })
-  while (!news().some((line) => line.startsWith('STOPPING=1 STATUS=stopping'))) await sleep(10)
+  await waitFor('the stop', 30_000, () => news().some((line) => line.startsWith('STOPPING=1 STATUS=stopping')))
   const signs = news().slice(
     ready() + 1,
     news().findIndex((line) => line.startsWith('STOPPING')),

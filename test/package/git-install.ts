@@ -8,10 +8,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { pathToFileURL } from 'node:url'
-import { root, withoutRunner } from '../node/node-process.ts'
+import { userEnvironment } from '../../harness/program.ts'
+import { ROOT } from '../../harness/paths.ts'
 import { notRunnable } from '../../harness/not-runnable.ts'
 
-if (!existsSync(join(root, '.git'))) process.exit(notRunnable('it needs a git clone'))
+if (!existsSync(join(ROOT, '.git'))) process.exit(notRunnable('it needs a git clone'))
 
 test('npm installs what was committed last from git', { timeout: 600_000 }, (context) => {
   const app = mkdtempSync(join(tmpdir(), 'chronik-git-'))
@@ -20,12 +21,12 @@ test('npm installs what was committed last from git', { timeout: 600_000 }, (con
     execFileSync(program, args, {
       cwd: app,
       encoding: 'utf8',
-      env: withoutRunner(process.env),
+      env: userEnvironment(),
       stdio: ['ignore', 'pipe', 'pipe'],
     })
   writeFileSync(join(app, 'package.json'), '{ "private": true }')
-  run('npm', 'install', '--no-audit', '--no-fund', `git+${pathToFileURL(root).href}`)
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
+  run('npm', 'install', '--no-audit', '--no-fund', `git+${pathToFileURL(ROOT).href}`)
+  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
   const main = join(app, 'node_modules', 'chronik', 'dist', 'cli', 'main.js')
   assert.equal(run(process.execPath, main, '--version'), `${version}\n`)
 })

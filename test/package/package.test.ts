@@ -19,7 +19,6 @@ import { after, before, describe, type TestContext, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ChaosReport } from '../../src/chaos/report-data.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { killAll, NodeProcess, root, withoutRunner } from '../node/node-process.ts'
 
 const UNPACKED_BYTES_MAX = 8 * 1024 * 1024
 
@@ -32,17 +31,12 @@ after(() => {
 })
 
 const run = (cwd: string, program: string, ...args: string[]): string =>
-  execFileSync(program, args, {
-    cwd,
-    encoding: 'utf8',
-    env: withoutRunner(process.env),
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
+  execFileSync(program, args, { cwd, encoding: 'utf8', env: userEnvironment(), stdio: ['ignore', 'pipe', 'pipe'] })
 
 before(
   () => {
-    run(root, process.execPath, join(root, 'tools', 'run.mjs'), 'build')
-    run(root, 'npm', 'pack', '--ignore-scripts', '--silent', '--pack-destination', folder)
+    run(ROOT, process.execPath, join(ROOT, 'tools', 'run.mjs'), 'build')
+    run(ROOT, 'npm', 'pack', '--ignore-scripts', '--silent', '--pack-destination', folder)
     const tarball = readdirSync(folder).find((name) => name.endsWith('.tgz'))
     assert.ok(tarball)
     mkdirSync(app)
@@ -63,12 +57,12 @@ before(
 
 /** The runtime dependencies and theirs, where they are installed here, so that none is fetched. */
 function dependencies(): string[] {
-  const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8')) as {
+  const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
     packages: Record<string, { dev?: boolean }>
   }
   return Object.entries(packages)
     .filter(([path, { dev }]) => path !== '' && dev !== true)
-    .map(([path]) => join(root, path))
+    .map(([path]) => join(ROOT, path))
     .filter((path) => statSync(path, { throwIfNoEntry: false }))
 }
 
@@ -96,7 +90,7 @@ async function loadedByStart(): Promise<{ files: string[]; sources: string[] }> 
   const main = join(installed, 'dist', 'cli', 'main.js')
   const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'loads')]
   const args = ['--import', preload, main, 'start', ...options]
-  const node = await new NodeProcess(process.execPath, args, { cwd: app }).ready()
+  const node = await new Program(process.execPath, args, { cwd: app }).ready()
   await node.stop()
   const files = readFileSync(list, 'utf8')
     .trim()
@@ -187,7 +181,7 @@ describe('the package', () => {
   })
 
   test('knows its version', () => {
-    const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string }
+    const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
     assert.equal(run(app, 'npx', 'chronik', '--version'), `${version}\n`)
   })
 
@@ -214,7 +208,7 @@ describe('the package', () => {
       run(app, process.execPath, ...flags, '--input-type=module', '--eval', embed)
     assert.match(trace(), /at checkOptions \(.*dist\/.*\.js:\d+/)
     const [, line] = /src\/server\/options\.ts:(\d+)/.exec(trace('--enable-source-maps')) ?? []
-    const lines = readFileSync(join(root, 'src/server/options.ts'), 'utf8').split('\n')
+    const lines = readFileSync(join(ROOT, 'src/server/options.ts'), 'utf8').split('\n')
     assert.match(lines[Number(line) - 1] ?? '', /new OptionsError/)
   })
 
@@ -234,10 +228,10 @@ describe('the package', () => {
     const main = join(installed, 'dist', 'cli', 'main.js')
     const options = ['--kafka', '127.0.0.1:0', '--http', 'off', '--data-dir', join(folder, 'older')]
     const args = ['--import', olderNode(), main, 'start', ...options]
-    const node = await new NodeProcess(process.execPath, args, { cwd: app }).ready()
+    const node = await new Program(process.execPath, args, { cwd: app }).ready()
     assert.deepEqual(await node.stop(), { code: 0, signal: null })
     assert.match(node.stderr, /chronik: stopped\n$/)
-    const wrong = new NodeProcess(process.execPath, [...args.slice(0, 3), 'strat'], { cwd: app })
+    const wrong = new Program(process.execPath, [...args.slice(0, 3), 'strat'], { cwd: app })
     assert.equal((await wrong.ended).code, 2)
   })
 
@@ -255,7 +249,7 @@ describe('the package', () => {
   test('npx chronik start runs a node', { timeout: 30_000 }, async () => {
     const port = await freePorts(2)
     const args = ['chronik', 'start', '--port-base', `${port}`, '--data-dir', 'data']
-    const node = await new NodeProcess('npx', args, { cwd: app, group: true }).ready()
+    const node = await new Program('npx', args, { cwd: app, group: true }).ready()
     assert.match(node.stdout, new RegExp(`127\\.0\\.0\\.1:${port}\n`))
     assert.ok(node.stdout.includes(join(app, 'data')))
     await node.stop('SIGINT')
@@ -272,12 +266,12 @@ describe('the package', () => {
           target: 'ES2024',
           strict: true,
           types: ['node'],
-          typeRoots: [join(root, 'node_modules', '@types')],
+          typeRoots: [join(ROOT, 'node_modules', '@types')],
         },
         include: ['embed.ts'],
       }),
     )
-    run(app, process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-p', '.')
+    run(app, process.execPath, join(ROOT, 'node_modules', 'typescript', 'bin', 'tsc'), '-p', '.')
     const answered = Number(run(app, process.execPath, 'embed.js'))
     assert.ok(answered > 10, `the answer to ApiVersions has ${answered} bytes`)
   })
@@ -290,6 +284,8 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Chronik } from 'chronik'
+import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { ROOT } from '../../harness/paths.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'chronik-embedded-'))
 const node = await Chronik.start({

@@ -4,10 +4,11 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Browser } from 'playwright-core'
+import { CHRONIK } from '../../harness/paths.ts'
 import { openPage } from '../../harness/browser.ts'
 import { run } from '../../src/chaos/processes/process.ts'
 
-const program = path.join(import.meta.dirname, '../..', 'bin', 'chronik')
+const program = CHRONIK
 
 export async function takeReport(browser: Browser, file: string): Promise<void> {
   const reports = mkdtempSync(path.join(tmpdir(), 'chronik-screenshots-'))

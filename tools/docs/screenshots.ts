@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Browser, Page } from 'playwright-core'
-import { provide } from '../../harness/install/provide.ts'
+import { install } from '../../harness/install/provide.ts'
 import { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 import { openBrowser, openPage } from '../../harness/browser.ts'
 import { sleep } from '../../src/chaos/processes/process.ts'
@@ -127,8 +127,7 @@ async function take(browser: Browser, http: string, picture: Picture): Promise<v
 }
 
 async function main(): Promise<void> {
-  const missing = await provide('chromium')
-  if (missing !== undefined) throw new Error(missing)
+  await install('chromium')
   mkdirSync(images, { recursive: true })
   const directory = mkdtempSync(path.join(tmpdir(), 'chronik-screenshots-'))
   const cluster = new ClusterProcesses({ directory, nodes: 3, portBase: PORT_BASE, settings })

@@ -3,10 +3,11 @@
 
 import { appendFileSync } from 'node:fs'
 import path from 'node:path'
+import { kafkaClassPath } from '../../harness/install/provide.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { Failure } from '../../src/base/failure.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
-import { kafkaLibraries } from '../../harness/install/provide.ts'
 import { runOk, sleep } from '../../src/chaos/processes/process.ts'
 import { Recorder } from '../../src/chaos/history/recorder.ts'
 import { mountSmallDisks, type SmallDisk } from '../../src/chaos/small-disk.ts'
@@ -22,7 +23,7 @@ import { probe } from '../../harness/load/probe.ts'
 import { ProduceWatch } from './produce-watch.ts'
 import { Taps } from './taps.ts'
 import { keepEvidence } from '../../src/chaos/evidence.ts'
-import { judged } from '../../harness/load/judged.ts'
+import { judged, describeDelivery } from '../../harness/load/judged.ts'
 
 export interface BenchOptions {
   readonly directory: string
@@ -141,7 +142,7 @@ export class Bench {
   async #makeTopic({ partitions, replicationFactor }: TopicOptions): Promise<void> {
     const bootstrap = this.cluster.bootstrap()
     if (this.options.java) {
-      const tool = ['-cp', path.join(kafkaLibraries, '*'), 'org.apache.kafka.tools.TopicCommand']
+      const tool = ['-cp', kafkaClassPath, 'org.apache.kafka.tools.TopicCommand']
       const what = ['--create', '--topic', TOPIC, '--partitions', String(partitions)]
       const how = ['--replication-factor', String(replicationFactor)]
       await runOk('java', [...tool, '--bootstrap-server', bootstrap, ...what, ...how])
@@ -231,7 +232,7 @@ export class Bench {
     const failed = deliveries.filter(({ outcome }) => outcome !== 'ok')
     const first = failed[0]
     if (first === undefined) return
-    const text = `${what}: ${failed.length} of ${deliveries.length} not acknowledged, the first: ${describe(first)}`
+    const text = `${what}: ${failed.length} of ${deliveries.length} not acknowledged, the first: ${describeDelivery(first)}`
     if (clients[this.client].givesUp) this.say(`(${text}; ${this.client} does not try again)`)
     else this.problem(text)
   }
@@ -266,11 +267,6 @@ export class Bench {
   }
 }
 
-export function describe({ n, partition, sentMs, settledMs, outcome, text }: Delivery): string {
-  const after = settledMs === undefined ? 'never' : `after ${(settledMs - sentMs).toFixed(0)} ms`
-  return `record ${n} of partition ${partition}, ${outcome ?? 'open'} ${after} ${text}`.trimEnd()
-}
-
 /** The first acknowledgement of a record of the partition that was sent at or after `fromMs`; waits for it. */
 export async function nextAcknowledgement(
   driver: Driver,
@@ -278,8 +274,7 @@ export async function nextAcknowledgement(
   fromMs: number,
   timeoutMs: number,
 ): Promise<number> {
-  const endMs = nowMs() + timeoutMs
-  for (;;) {
+  const earliest = (): number | false => {
     let first = Infinity
     for (let i = driver.deliveries.length - 1; i >= 0; i--) {
       const delivery = driver.deliveries[i]
@@ -288,10 +283,7 @@ export async function nextAcknowledgement(
         first = Math.min(first, delivery.settledMs ?? Infinity)
       }
     }
-    if (first < Infinity) return first
-    if (nowMs() > endMs) {
-      throw new Error(`${driver.name}: no acknowledgement on partition ${partition} for ${timeoutMs} ms`)
-    }
-    await sleep(2)
+    return first < Infinity && first
   }
+  return waitFor(`an acknowledgement for ${driver.name} on partition ${partition}`, timeoutMs, earliest, 2)
 }

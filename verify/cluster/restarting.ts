@@ -1,12 +1,12 @@
 // Restarting a node as docs/operations/production.md says it ("Rolling restart"), with the commands that it names; on the way the node
 // may become one of another build.
 
-import path from 'node:path'
+import { CHRONIK } from '../../harness/paths.ts'
 import { runOk } from '../../src/chaos/processes/process.ts'
 import type { ClusterProcesses } from '../../src/chaos/processes/nodes.ts'
 
 /** `chronik` of this checkout. */
-export const here = path.resolve(import.meta.dirname, '../../bin/chronik')
+export const here = CHRONIK
 
 const WAIT_MS_MAX = 130_000
 

@@ -1,18 +1,19 @@
 // How soon a node serves again that was killed with a long log behind it and records on their way: from the start of the
 // process to the first answer, and to the latest offset of the partition, for which the log must be known.
 
-import { spawn } from 'node:child_process'
 import { readdirSync, statSync } from 'node:fs'
 import { connect } from 'node:net'
 import path from 'node:path'
-import { compiled } from '../../bench/clients/compiled.ts'
+import { buildDriver } from '../../harness/install/compile.ts'
+import { Program } from '../../harness/program.ts'
+import { waitFor } from '../../harness/wait.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { FrameSplitter } from '../../src/protocol/frames.ts'
 import { listOffsets } from '../../src/protocol/messages/list-offsets.ts'
 import { decodeResponse, encodeRequest } from '../../src/protocol/requests.ts'
-import { ended, sleep, waitFor } from '../../src/chaos/processes/process.ts'
+import { sleep } from '../../src/chaos/processes/process.ts'
 import type { Server } from '../../src/chaos/processes/server.ts'
 
 const topic = 'long-log'
@@ -24,20 +25,17 @@ export async function restartWithLongLog(
   bytes: number,
   cycles: number,
 ): Promise<boolean> {
-  const driver = await compiled('driver')
+  const driver = await buildDriver()
   await withClusterAt(nodeEnv(), server.bootstrap, (cluster) => createTopic(cluster, { name: topic, partitions: 1 }))
   const servedMs: number[] = []
   let end = -1
   for (let cycle = 1; cycle <= cycles; cycle++) {
     const target = cycle === 1 ? bytes : 0
-    const load = spawn(driver, [server.bootstrap, topic, 'seconds=3600', 'producer.message.timeout.ms=3600000'], {
-      stdio: 'ignore',
-    })
-    await waitFor(`${bytes} bytes of log`, 600_000, () => (logBytes(directory) >= target ? true : undefined))
+    const load = new Program(driver, [server.bootstrap, topic, 'seconds=3600', 'producer.message.timeout.ms=3600000'])
+    await waitFor(`${bytes} bytes of log`, 600_000, () => logBytes(directory) >= target)
     await sleep(500)
     await server.kill()
-    load.kill('SIGKILL')
-    await ended(load)
+    await load.kill()
     const startedMs = performance.now()
     const answeredMs = await server.start()
     const latest = await latestOffset(server.port)

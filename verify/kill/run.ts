@@ -10,11 +10,12 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { kafkaLibraries, provide } from '../../harness/install/provide.ts'
+import { serverOf } from '../../harness/kafka/kafka-server.ts'
+import { waitFor } from '../../harness/wait.ts'
+import { install } from '../../harness/install/provide.ts'
 import { commandLine } from '../../harness/command-line.ts'
-import { sleep, waitFor } from '../../src/chaos/processes/process.ts'
-import { KafkaServer } from '../../harness/kafka/kafka-server.ts'
-import { ChronikServer, type Server } from '../../src/chaos/processes/server.ts'
+import { sleep } from '../../src/chaos/processes/process.ts'
+import { type Server } from '../../src/chaos/processes/server.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { withClusterAt } from '../../src/chaos/clients/addresses.ts'
 import { Driver } from '../../src/chaos/clients/driver.ts'
@@ -55,13 +56,13 @@ const client: ClientKind = {
 const ACKNOWLEDGED_MS_MAX = 60_000
 
 async function main(): Promise<boolean> {
-  const why = (await provide('confluent')) ?? (options.server === 'kafka' ? await provide('java') : undefined)
-  if (why !== undefined) throw new Error(why)
+  await install('confluent')
+  if (options.server === 'kafka') await install('java')
   const directory = options.directory ?? mkdtempSync(path.join(tmpdir(), 'chronik-kill-'))
   mkdirSync(directory, { recursive: true })
   const port = Number(options.port)
   const home = { directory, port }
-  const server: Server = options.server === 'kafka' ? new KafkaServer(home, kafkaLibraries) : new ChronikServer(home)
+  const server = serverOf(options.server, home)
   try {
     await server.start()
     const logBytes = options['log-bytes']
@@ -139,7 +140,7 @@ async function newAcknowledgements(server: Server, drivers: readonly Driver[]): 
   const before = drivers.map(({ settled }) => settled.ok)
   await waitFor('acknowledgements for every client', ACKNOWLEDGED_MS_MAX, () => {
     if (server.pid === undefined) throw new Error(`the server ended by itself\n${server.tail()}`)
-    return drivers.every(({ settled }, i) => settled.ok > (before[i] ?? 0)) ? true : undefined
+    return drivers.every(({ settled }, i) => settled.ok > (before[i] ?? 0))
   })
 }
 

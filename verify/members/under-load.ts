@@ -3,7 +3,7 @@
 //
 //   node verify/members/under-load.ts [--runs 10] [--seed 1]
 
-import path from 'node:path'
+import { CHRONIK } from '../../harness/paths.ts'
 import { optionsOf } from '../../src/chaos/asked.ts'
 import { perform } from '../../src/chaos/perform.ts'
 import type { Scenario } from '../../src/chaos/scenario.ts'
@@ -25,7 +25,7 @@ const inSequence = (parts: readonly Scenario[]): Scenario => ({
   },
 })
 
-const program = [path.join(import.meta.dirname, '../../bin/chronik')] as const
+const program = [CHRONIK] as const
 const first = Number(values.seed)
 for (let seed = first; seed < first + Number(values.runs); seed++) {
   const given = { nodes: '3', partitions: '6', acks: 'all', client: 'chronik', repeat: '1', seed: String(seed) }

@@ -2,7 +2,8 @@
 // topic. Their topics and groups have a prefix, which keeps them out of the checks of plain records and classic groups.
 
 import assert from 'node:assert/strict'
-import { runOk, waitFor } from '../../src/chaos/processes/process.ts'
+import { waitFor } from '../../harness/wait.ts'
+import { runOk } from '../../src/chaos/processes/process.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
 import { listAllGroups } from '../../src/client/admin/groups.ts'
 import { createTopic } from '../../src/client/admin/topics.ts'

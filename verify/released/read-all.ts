@@ -1,9 +1,9 @@
 // Reads what there is in some partitions, from the first record to the last that is committed now.
 
+import { waitFor } from '../../harness/wait.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { type ConsumedRecord, Consumer } from '../../src/client/consumer/consumer.ts'
 import { findOffsets, type FoundOffset, type TopicPartition } from '../../src/client/partition-offsets.ts'
-import { waitFor } from '../../src/chaos/processes/process.ts'
 
 const READ_MS_MAX = 30_000
 

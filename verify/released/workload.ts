@@ -1,5 +1,6 @@
 // What the nodes of a fixture are made to hold: of each kind of thing that they keep some, through the public protocol.
 
+import { waitFor } from '../../harness/wait.ts'
 import { alterConfig } from '../../src/client/admin/configs.ts'
 import { byPlace, deleteGroup, describeGroup, listAllGroups } from '../../src/client/admin/groups.ts'
 import { createTopic, deleteRecordsBefore, deleteTopic, growTopic } from '../../src/client/admin/topics.ts'
@@ -13,6 +14,8 @@ import { sleep } from '../../src/chaos/processes/process.ts'
 import { FEATURE_PREFIX, type NotedGroup } from './fixture.ts'
 import type { Notes } from './notes.ts'
 import { readAll } from './read-all.ts'
+
+const WAIT_MS_MAX = 300_000
 
 const COMPACTED = 'latest'
 export const SPREAD = 'orders.v1'
@@ -111,7 +114,7 @@ export async function untilCompacted(cluster: Cluster): Promise<void> {
     const [first] = await readAll(cluster, [{ topic: COMPACTED, partition: 0 }])
     return first !== undefined && first.offset > 0
   }
-  while (!(await isCompacted())) await sleep(200)
+  await waitFor('compaction', WAIT_MS_MAX, isCompacted, 200)
 }
 
 /** Small records everywhere and now and then a large one, until `signal` says so; resolves once each is answered or given up. */
@@ -152,7 +155,12 @@ export async function formGroups(
   for (const groupId of ['left', 'deleted']) {
     await (await open(groupId, SESSION_MS_MIN)).close()
     // Where the coordinator moves just then it does not hear of it, and the member stays until its session ends.
-    while ((await describeGroup(cluster, groupId)).state !== 'Empty') await sleep(200)
+    await waitFor(
+      'an empty group',
+      WAIT_MS_MAX,
+      async () => (await describeGroup(cluster, groupId)).state === 'Empty',
+      200,
+    )
   }
   await deleteGroup(cluster, 'deleted')
   const member = await open('living', SESSION_MS_MAX)

@@ -4,13 +4,14 @@
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { waitFor } from '../../harness/wait.ts'
 import { Level } from '../../src/base/format-level.ts'
 import { listReassignments, reassignPartitions } from '../../src/client/admin/reassignments.ts'
 import { Cluster } from '../../src/client/cluster.ts'
 import { findOffsets } from '../../src/client/partition-offsets.ts'
 import { nodeEnv } from '../../src/env/node/node-env.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
-import { runOk, sleep, waitFor } from '../../src/chaos/processes/process.ts'
+import { runOk, sleep } from '../../src/chaos/processes/process.ts'
 import { ChronikServer } from '../../src/chaos/processes/server.ts'
 import { releasedBuild } from '../../harness/released/checkout.ts'
 import { describeCluster } from './describe.ts'
@@ -135,7 +136,7 @@ class Nodes {
     await this.#joining.start()
     await waitFor('the join', 120_000, async () => {
       const { nodes } = await this.cluster.refresh([])
-      return nodes.some(({ id }) => id === JOINED) || undefined
+      return nodes.some(({ id }) => id === JOINED)
     })
   }
 
@@ -143,7 +144,7 @@ class Nodes {
   async move(topic: string): Promise<void> {
     await reassignPartitions(this.cluster, topic, [{ partition: 0, replicas: [JOINED, 1, 2] }])
     await waitFor('the move', 120_000, async () => {
-      return (await listReassignments(this.cluster)).size === 0 || undefined
+      return (await listReassignments(this.cluster)).size === 0
     })
   }
 

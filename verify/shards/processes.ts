@@ -1,54 +1,23 @@
 // `chronik start --shards` as real processes, operated through the command line.
 
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { test, type TestContext } from 'node:test'
-import { promisify } from 'node:util'
+import { waitFor } from '../../harness/wait.ts'
+import { machines, shardPids } from '../../harness/machines.ts'
 import type { ClusterStatus } from '../../src/admin/cluster-status.ts'
-import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 import { releasedBuild, whyMissing } from '../../harness/released/checkout.ts'
 import { RELEASE_0_2 } from '../../harness/released/releases.ts'
-import { CHRONIK, MachineProcess, until } from './machine-process.ts'
 
 const options = { timeout: 900_000 }
 const RECORDS = ['a', 'b', 'c', 'd']
 
-/** Machines 1 to 4, as ports and directories on this one. Commands go to machine 1. */
-async function machines(t: TestContext) {
-  const root = mkdtempSync(`${tmpdir()}/chronik-shards-`)
-  const base = await freePorts(150)
-  const started: MachineProcess[] = []
-  t.after(async () => {
-    await Promise.all(started.map((one) => one.stop('SIGKILL')))
-    rmSync(root, { recursive: true })
-  })
-  const ports = (machine: number) => {
-    const kafka = base + 10 * machine
-    return { kafka, http: kafka + 9, raft: kafka + 100 }
-  }
-  const at = (kind: 'kafka' | 'http' | 'raft', machine = 1) => `127.0.0.1:${ports(machine)[kind]}`
-  const launch = (flags: string, program?: string): MachineProcess => {
-    started.push(new MachineProcess(flags.trim().split(' '), program))
-    return started.at(-1)!
-  }
-  const start = (machine: number, flags = '', program?: string) =>
-    launch(
-      `--data-dir ${root}/${machine} --kafka ${at('kafka', machine)} --http ${at('http', machine)} ${flags}`,
-      program,
-    )
-  const run = async (line: string, input = ''): Promise<string> => {
-    const env = { ...process.env, CHRONIK_BOOTSTRAP: at('kafka'), CHRONIK_CLUSTER_HTTP: at('http') }
-    const command = promisify(execFile)(CHRONIK, line.split(' '), { env, cwd: root })
-    command.child.stdin?.end(input)
-    const { stdout } = await command.catch((cause: unknown) => {
-      throw new Error(`${String(cause)}\n${started.at(-1)?.output}`)
-    })
-    return stdout
-  }
+/** Commands go to machine 1. */
+async function shardedMachines(t: TestContext) {
+  const { root, ports, at, launch, start, runOn } = await machines(t, '--stop-with-stdin')
+  const run = (line: string, input?: string) => runOn(1, line, input)
   const get = async (path: string, headers = {}) =>
     (await fetch(`http://${at('http')}${path}`, { headers: { connection: 'close', ...headers } })).text()
   const status = async () => JSON.parse(await get('/api/v1/cluster')) as ClusterStatus
@@ -62,12 +31,12 @@ async function machines(t: TestContext) {
 }
 
 test('a single machine survives crashes, and goes back to one node', options, async (t) => {
-  const { root, ports, at, start, run, get, fill, checkRecords } = await machines(t)
+  const { root, ports, at, start, run, get, fill, checkRecords } = await shardedMachines(t)
   const squatter = createServer()
     .listen(ports(1).kafka + 1, '127.0.0.1')
     .unref()
   await once(squatter, 'listening')
-  assert.equal(await (await start(1, '--shards 2').says(/shard 1: .* is in use/)).exited, 1)
+  assert.equal((await (await start(1, '--shards 2').says(/shard 1: .* is in use/)).ended).code, 1)
   squatter.close()
 
   let machine = await start(1, '--shards 2').ready()
@@ -77,24 +46,21 @@ test('a single machine survives crashes, and goes back to one node', options, as
     [0, 'SIGKILL'],
     [1, 'SIGTERM'],
   ] as const) {
-    process.kill(machine.shardPids[index]!, signal)
+    process.kill(shardPids(machine)[index]!, signal)
     await machine.says(new RegExp(`restarted shard=${index}[^]*serving shard=${index}`))
   }
   assert.match(await get('/metrics'), /chronik_shard_restarts_total\{shard="1"\} 1/)
   assert.match(await get('/metrics'), /process_cpu_seconds_total\{shard="1"\}/)
-  process.kill(machine.shardPids[1]!, 'SIGSTOP')
-  await until(
-    () => 'not ready',
-    async () => /shard 1: it does not respond/.test(await get('/readyz')),
-  )
-  await machine.stop('SIGKILL')
+  process.kill(shardPids(machine)[1]!, 'SIGSTOP')
+  await waitFor('not ready', 120_000, async () => /shard 1: it does not respond/.test(await get('/readyz')))
+  await machine.kill()
 
-  assert.equal(await (await start(1).says(/start with --shards 2/)).exited, 2)
+  assert.equal((await (await start(1).says(/start with --shards 2/)).ended).code, 2)
   // All shards change their Raft addresses at once, as when a single machine grows into a cluster.
   machine = await start(1, `--shards 2 --raft ${at('raft', 2)} --set chronik.stop.wait.ms=600000`).ready()
   await run('cluster wait')
   await run('cluster remove 2 --yes')
-  assert.equal(await machine.stop(), 0, machine.output)
+  assert.equal((await machine.stop()).code, 0, machine.output)
   machine = await start(1).ready()
   await checkRecords()
   await machine.stop()
@@ -106,7 +72,7 @@ test(
   'a node of the last release gets shards, and is restored to others',
   { ...options, skip: whyMissing() },
   async (t) => {
-    const { root, start, run, status, fill, checkRecords } = await machines(t)
+    const { root, start, run, status, fill, checkRecords } = await shardedMachines(t)
     const old = await start(1, '', `${releasedBuild(RELEASE_0_2)}/bin/chronik`).ready()
     await fill()
     await old.stop()
@@ -121,8 +87,8 @@ test(
     mkdirSync(`${root}/backup`)
     await run(`backup --once --store ${root}/backup`)
     // As a terminal and systemd do.
-    for (const pid of machine.shardPids) process.kill(pid, 'SIGTERM')
-    assert.equal(await machine.stop(), 0, machine.output)
+    for (const pid of shardPids(machine)) process.kill(pid, 'SIGTERM')
+    assert.equal((await machine.stop()).code, 0, machine.output)
     await start(1, '--shards 2 --reset --yes').ready()
     await run(`restore --store ${root}/backup`)
     await checkRecords()
@@ -130,7 +96,7 @@ test(
 )
 
 test('three machines found a cluster, and a fourth replaces one', options, async (t) => {
-  const { at, start, run, status, fill, checkRecords } = await machines(t)
+  const { at, start, run, status, fill, checkRecords } = await shardedMachines(t)
   const peers = [1, 2, 3].map((id) => `${id}@${at('raft', id)}`).join()
   const member = (id: number) =>
     start(id, `--shards 2 --raft ${at('raft', id)} --peers ${peers} --join ${at('raft')}`).ready()
@@ -146,14 +112,14 @@ test('three machines found a cluster, and a fourth replaces one', options, async
   await member(4)
   await run('cluster remove 3 --machine --yes')
   await checkRecords()
-  assert.equal(await third.stop(), 0, third.output)
+  assert.equal((await third.stop()).code, 0, third.output)
   await member(3)
   await run('cluster wait')
   assert.deepEqual(await totals('replicas'), ['1: 4 on 2', '2: 4 on 2', '7: 4 on 2', '9: 0 on 2'])
 })
 
 test('every shard has TLS, SASL, the audit log and tiered storage', options, async (t) => {
-  const { root, ports, launch, run, get } = await machines(t)
+  const { root, ports, launch, run, get } = await shardedMachines(t)
   const { kafka, http } = ports(1)
   await run(`secure init --node 127.0.0.1 --kafka-port ${kafka} --http-port ${http}`)
   mkdirSync(`${root}/bucket`)
@@ -164,17 +130,11 @@ test('every shard has TLS, SASL, the audit log and tiered storage', options, asy
   for (const partition of [0, 1, 0, 1]) await admin(`produce t --partition ${partition}`, `${'x'.repeat(3_000)}\n`)
   const authorization = `Bearer ${readFileSync(`${root}/secure/node-1/http-token`, 'utf8').trim()}`
   assert.match(await get('/metrics'), /UNAUTHORIZED/)
-  await until(
-    () => 'uploads by both shards',
-    async () => {
-      const page = await get('/metrics', { authorization })
-      return page.match(/^chronik_remote_copy_bytes_total.* [1-9]/gm)?.length === 2
-    },
-  )
+  await waitFor('uploads by both shards', 120_000, async () => {
+    const page = await get('/metrics', { authorization })
+    return page.match(/^chronik_remote_copy_bytes_total.* [1-9]/gm)?.length === 2
+  })
   await admin('tier check')
   await admin(`topic delete t --yes`)
-  await until(
-    () => 'the audit log',
-    async () => /topic.delete/.test(await admin('consume audit --until-end')),
-  )
+  await waitFor('the audit log', 120_000, async () => /topic.delete/.test(await admin('consume audit --until-end')))
 })

@@ -3,15 +3,16 @@
 //   node --test verify/slow-network/processes.ts
 
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
+import { Program } from '../../harness/program.ts'
+import { CHRONIK } from '../../harness/paths.ts'
 import { ClusterProcesses, PORTS } from '../../src/chaos/processes/nodes.ts'
-import { ended, runOk, sleep } from '../../src/chaos/processes/process.ts'
+import { runOk } from '../../src/chaos/processes/process.ts'
 import { createTopic, listTopics } from '../../src/client/admin/topics.ts'
 import { allCommitted } from '../../src/client/admin/all-offsets.ts'
 import { Cluster } from '../../src/client/cluster.ts'
@@ -27,7 +28,6 @@ import { readLog } from '../../src/server/testing/restored.ts'
 import { type LineQuality, SlowLine } from '../cluster/slow-line.ts'
 import { Taps } from '../cluster/taps.ts'
 
-const CHRONIK = path.join(import.meta.dirname, '../../bin/chronik')
 const SLOW: LineQuality = { latencyMs: 250, bitsPerSecond: 5_000_000 }
 const GROUPS = 2000
 const WIDE_PARTITIONS = 300
@@ -134,17 +134,13 @@ test('a slow network delays backup, restore and a link, and stops none', { concu
 
   const link = t.test('link', async () => {
     const clusters = ['--from', source.bootstrap, '--bootstrap', linked.bootstrap]
-    const child = spawn(CHRONIK, ['link', 'start', ...clusters], { stdio: ['ignore', 'ignore', 'inherit'] })
+    const copier = new Program(CHRONIK, ['link', 'start', ...clusters], { echo: true })
     try {
-      const untilMs = performance.now() + STEP_MS_MAX
-      while (child.exitCode === null && performance.now() < untilMs) {
-        if (isDeepStrictEqual(await positionsOf(linked.client), expected)) break
-        await sleep(3_000)
-      }
+      const isCopied = async () => isDeepStrictEqual(await positionsOf(linked.client), expected)
+      await copier.until('the copy', isCopied, { timeoutMs: STEP_MS_MAX, pollMs: 3_000 })
       await assertSame(linked.client, source.client)
     } finally {
-      child.kill('SIGKILL')
-      await ended(child)
+      await copier.kill()
     }
   })
   await Promise.all([restore, link])

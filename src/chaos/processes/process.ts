@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { NodeClock, NodeTimers } from '../../env/node/node-clock.ts'
-import { poll, sleepFor, type RetryEnv } from '../../env/retry.ts'
+import { sleepFor, type RetryEnv } from '../../env/retry.ts'
 
 export interface Finished {
   readonly code: number | null
@@ -79,17 +79,6 @@ export const realTime: RetryEnv = { clock: new NodeClock(), timers: new NodeTime
 
 export function sleep(ms: number): Promise<void> {
   return sleepFor(realTime.timers, Math.max(0, ms))
-}
-
-/** Asks until the answer is not undefined; fails with what it waited for. */
-export async function waitFor<T>(
-  what: string,
-  timeoutMs: number,
-  ask: () => Promise<T | undefined> | T | undefined,
-): Promise<T> {
-  const answer = await poll(realTime, { delay: 50, timeoutMs, until: (one) => one !== undefined }, () => ask())
-  if (answer === undefined) throw new Error(`waited ${timeoutMs} ms for: ${what}`)
-  return answer
 }
 
 /** Resolves when the process is gone, whatever ended it. */

@@ -1,11 +1,10 @@
 // Runs `Oracle.java` on Kafka's jars and talks to it line by line.
 
 import assert from 'node:assert/strict'
-import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
-import { kafkaLibraries, provide } from '../../../harness/install/provide.ts'
+import { Program } from '../../../harness/program.ts'
+import { kafkaLibraries, install, kafkaClassPath } from '../../../harness/install/provide.ts'
 
 const HERE = import.meta.dirname
 
@@ -24,40 +23,21 @@ export interface KafkaError {
   readonly retriable: boolean
 }
 
-interface Waiting {
-  readonly resolve: (line: string) => void
-  readonly reject: (error: Error) => void
-}
-
 export class Oracle {
   readonly kafkaVersion: string
-  readonly #process: ChildProcessWithoutNullStreams
-  readonly #waiting: Waiting[] = []
+  readonly #program = new Program('java', ['-cp', kafkaClassPath, join(HERE, 'Oracle.java')])
+  readonly #nextLine = this.#program.lineReader()
 
-  private constructor(process: ChildProcessWithoutNullStreams, kafkaVersion: string) {
-    this.#process = process
+  private constructor(kafkaVersion: string) {
     this.kafkaVersion = kafkaVersion
-    let complaints = ''
-    process.stderr.on('data', (chunk: Buffer) => (complaints += chunk.toString()))
-    createInterface({ input: process.stdout }).on('line', (line) => {
-      this.#waiting.shift()?.resolve(line)
-    })
-    process.on('exit', (code) => {
-      for (const { reject } of this.#waiting.splice(0)) {
-        reject(new Error(`the oracle ended with ${code}: ${complaints}`))
-      }
-    })
   }
 
   static async start(): Promise<Oracle> {
-    const missing = await provide('java')
-    if (missing !== undefined) throw new Error(`the oracle needs Java and Kafka's jars: ${missing}`)
+    await install('java')
     const jars = await readdir(kafkaLibraries)
     const clients = jars.find((jar) => jar.startsWith('kafka-clients-'))
     assert.ok(clients, `no kafka-clients in ${kafkaLibraries}`)
-    const classPath = join(kafkaLibraries, '*')
-    const process = spawn('java', ['-cp', classPath, join(HERE, 'Oracle.java')])
-    return new Oracle(process, clients.slice('kafka-clients-'.length, -'.jar'.length))
+    return new Oracle(clients.slice('kafka-clients-'.length, -'.jar'.length))
   }
 
   async convert(
@@ -85,17 +65,11 @@ export class Oracle {
   }
 
   async stop(): Promise<void> {
-    if (this.#process.exitCode !== null) return
-    const ended = new Promise((resolve) => this.#process.once('exit', resolve))
-    this.#process.stdin.end()
-    await ended
+    await this.#program.endInput()
   }
 
   #ask(line: string): Promise<string> {
-    return new Promise((resolve, reject) => {
-      if (this.#process.exitCode !== null) return reject(new Error('the oracle has ended'))
-      this.#waiting.push({ resolve, reject })
-      this.#process.stdin.write(`${line}\n`)
-    })
+    this.#program.write(`${line}\n`)
+    return this.#nextLine()
   }
 }

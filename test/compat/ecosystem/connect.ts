@@ -1,7 +1,7 @@
 // Kafka Connect in distributed mode: a worker's configuration, and its REST API.
 
+import { Program } from '../../../harness/program.ts'
 import { check } from '../clients/host.ts'
-import type { Program } from '../program.ts'
 
 export const CONNECT_MAIN = 'org.apache.kafka.connect.cli.ConnectDistributed'
 

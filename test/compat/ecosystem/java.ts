@@ -2,8 +2,8 @@
 
 import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
+import { Program, userEnvironment } from '../../../harness/program.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'
 import { jarsOf, type Library } from '../../../harness/install/java-libraries.ts'
 
@@ -29,6 +29,6 @@ export async function javaProgram(
     '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn',
     '--add-opens=java.base/sun.nio.ch=ALL-UNNAMED', // for Spark
   ]
-  const env = { ...process.env, SPARK_LOCAL_IP: '127.0.0.1' }
-  return (...args) => new Program(context, 'java', [...options, ...classPath, main, ...args], { env })
+  const env = userEnvironment({ SPARK_LOCAL_IP: '127.0.0.1' })
+  return (...args) => context.start('java', [...options, ...classPath, main, ...args], { env })
 }

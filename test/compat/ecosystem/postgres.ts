@@ -4,9 +4,8 @@ import { chownSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { orInstall } from '../../../harness/install/provide.ts'
+import { orInstall, required } from '../../../harness/install/provide.ts'
 import type { Context } from '../suite.ts'
-import { Program } from '../program.ts'
 
 const VERSIONS = '/usr/lib/postgresql'
 const NOBODY = 65534
@@ -20,20 +19,19 @@ export interface Postgres {
 export async function startPostgres(context: Context): Promise<Postgres> {
   const binary = (name: string): string => path.join(VERSIONS, readdirSync(VERSIONS)[0] ?? '', 'bin', name)
   const isThere = () => Promise.resolve(existsSync(VERSIONS) && existsSync(binary('initdb')))
-  const missing = await orInstall(isThere, ['postgresql'])
-  if (missing !== undefined) throw new Error(missing)
+  required(await orInstall(isThere, ['postgresql']))
   const cwd = mkdtempSync(path.join(tmpdir(), 'chronik-postgres-'))
   // PostgreSQL does not run as root.
   const isRoot = process.getuid?.() === 0
   if (isRoot) chownSync(cwd, NOBODY, NOBODY)
   const options = isRoot ? { cwd, uid: NOBODY, gid: NOBODY } : { cwd }
-  const start = (name: string, args: string[]) => new Program(context, binary(name), args, options)
+  const start = (name: string, args: string[]) => context.start(binary(name), args, options)
   const init = start('initdb', ['-D', '.', '-U', 'postgres', '-A', 'trust', '--no-sync'])
-  await init.until('initdb', () => init.output.includes('Success'))
+  await init.says(/Success/)
   const port = String(await context.freePorts(1))
   const address = ['-h', '127.0.0.1', '-p', port]
   const server = start('postgres', ['-D', '.', '-k', '', '-c', 'wal_level=logical', ...address])
-  await server.until('PostgreSQL', () => server.output.includes('ready to accept'))
+  await server.says(/ready to accept/)
   return {
     port,
     sql: (statements) => runOk(binary('psql'), [...address, '-U', 'postgres', '-c', statements]),

@@ -4,10 +4,12 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
+import { Program } from '../../../harness/program.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { CHRONIK } from '../../../harness/paths.ts'
 import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
 import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
-import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'
 import { firstDifference, inputLine, keyOf } from './lines.ts'
 
@@ -95,7 +97,7 @@ class KillRun {
       await this.#createTopic(topic)
     }
     const follower = this.#kcat('-C', '-t', output, '-o', 'beginning', '-u', '-q')
-    createInterface({ input: follower.stdout }).on('line', (line) => this.#followed.push(line))
+    createInterface({ input: follower.child.stdout! }).on('line', (line) => this.#followed.push(line))
     this.#startFeeding()
     for (let instance = 0; instance < this.#pipeline.instances; instance++) this.#start(instance)
     await this.#pipeline.configure?.(this.#setup, this.#instances)
@@ -116,7 +118,7 @@ class KillRun {
     clearInterval(this.#feeding)
     if (this.#producer !== undefined) equal(await this.#producer.endInput(), 0, "kcat's exit code")
     await this.#catchUp('the end of the input')
-    await Promise.all(this.#instances.map((instance) => instance.stop()))
+    await Promise.all(this.#instances.map((instance) => instance.kill()))
     const expected = this.#expected()
     const committed = await this.#read('read_committed')
     equal(firstDifference(committed, expected), undefined, 'difference in the output')
@@ -134,7 +136,7 @@ class KillRun {
 
   async close(): Promise<void> {
     clearInterval(this.#feeding)
-    await Promise.all(this.#programs.map((program) => program.stop()))
+    await Promise.all(this.#programs.map((program) => program.kill()))
     await this.#cluster.close()
     for (const [i, { output }] of this.#programs.entries()) {
       writeFileSync(path.join(this.#setup.directory, `program-${i}.out`), output)
@@ -142,13 +144,12 @@ class KillRun {
   }
 
   async #createTopic(topic: string): Promise<void> {
-    const chronik = path.join(import.meta.dirname, '../../../bin/chronik')
     const partitions = ['--partitions', String(this.#pipeline.partitions)]
-    await runOk(chronik, ['topic', 'create', topic, ...partitions, '--bootstrap', this.#setup.bootstrap])
+    await runOk(CHRONIK, ['topic', 'create', topic, ...partitions, '--bootstrap', this.#setup.bootstrap])
   }
 
   #kcat(...args: string[]): Program {
-    const program = new Program(this.#context, 'kcat', ['-b', this.#setup.bootstrap, '-E', ...args])
+    const program = this.#context.start('kcat', ['-b', this.#setup.bootstrap, '-E', ...args])
     this.#programs.push(program)
     return program
   }
@@ -187,7 +188,7 @@ class KillRun {
 
   async #killInstance(): Promise<void> {
     const instance = this.#counts.instance++ % this.#instances.length
-    await this.#instances[instance]!.stop()
+    await this.#instances[instance]!.kill()
     this.#start(instance)
   }
 
@@ -198,19 +199,17 @@ class KillRun {
   /** Waits until each key has the output for the input so far, so that every kill hits a pipeline that is working. */
   async #catchUp(after: string): Promise<void> {
     const wanted = Map.groupBy(this.#expected(), keyOf)
-    const endMs = Date.now() + PROGRESS_TIMEOUT_MS
-    for (;;) {
+    const describe = (): string => {
+      const said = this.#instances.map(({ output }) => output.slice(-2000)).join('\n---\n')
+      return `the complete output after ${after}: ${firstDifference(this.#followed, this.#expected())}\n${said}`
+    }
+    const isComplete = (): boolean => {
       this.#superviseInstances(after)
       equal(this.#cluster.up, this.#cluster.ids, `the running nodes after ${after}`)
       const found = Map.groupBy(this.#followed, keyOf)
-      if ([...wanted].every(([key, { length }]) => (found.get(key)?.length ?? 0) >= length)) return
-      if (Date.now() > endMs) {
-        const difference = firstDifference(this.#followed, this.#expected())
-        const said = this.#instances.map(({ output }) => output.slice(-2000)).join('\n---\n')
-        throw new Error(`the output is incomplete after ${after}: ${difference}\n${said}`)
-      }
-      await sleep(500)
+      return [...wanted].every(([key, { length }]) => (found.get(key)?.length ?? 0) >= length)
     }
+    await waitFor(describe, PROGRESS_TIMEOUT_MS, isComplete, 500)
   }
 
   #superviseInstances(after: string): void {

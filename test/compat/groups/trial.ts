@@ -2,9 +2,10 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../../../harness/wait.ts'
 import { addressesOf } from '../../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Coordinator } from '../../../src/client/coordinator.ts'
@@ -115,11 +116,7 @@ export class Trial {
 
   /** Fails early if a worker ends by itself. */
   async until(what: string, isDone: () => boolean | Promise<boolean>): Promise<void> {
-    await waitFor(what, TIMEOUT_MS, async () => {
-      if (this.workers.running.length > 0 && (await isDone())) return true
-      await sleep(250)
-      return undefined
-    })
+    await waitFor(what, TIMEOUT_MS, () => this.workers.running.length > 0 && isDone(), 300)
   }
 
   async #close(): Promise<void> {

@@ -4,14 +4,10 @@
 // for each event: `TIME_MS TYPE PARTITION OFFSET`. A share consumer acknowledges a record as its value says: ACCEPT, RELEASE or REJECT.
 
 import path from 'node:path'
+import { goProgram } from '../../../harness/install/compile.ts'
 import { LineProgram } from '../../../src/chaos/processes/line-program.ts'
-import {
-  buildGoProgram,
-  builtFrom,
-  javaClasses,
-  kafkaLibraries,
-  newestPython,
-} from '../../../harness/install/provide.ts'
+import { newestPython } from '../../../harness/install/provide.ts'
+import { javaClients } from '../needs.ts'
 
 export type Library = 'java' | 'librdkafka' | 'franz-go' | 'platformatic'
 export type Protocol = 'classic' | 'consumer' | 'share'
@@ -33,25 +29,21 @@ export interface Subscription {
 }
 
 const here = (file: string): string => path.join(import.meta.dirname, file)
-const goWorker = (): string => builtFrom('go-worker', ['go/go.mod', 'go/main.go'].map(here))
+const goWorker = goProgram('go-worker', here('go'))
 
-export async function buildWorkers(): Promise<void> {
-  const failure = await buildGoProgram(here('go'), goWorker())
-  if (failure !== undefined) throw new Error(failure)
-}
+export const buildWorkers = goWorker.build
 
 function commandOf(library: Library): string[] {
   switch (library) {
     case 'java': {
-      const classpath = `${javaClasses()}:${path.join(kafkaLibraries, '*')}`
       const small = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Xmx128m']
       const quiet = '-Dorg.apache.logging.log4j.level=OFF'
-      return ['java', ...small, quiet, '-cp', classpath, 'GroupWorker']
+      return ['java', ...small, quiet, '-cp', javaClients.path, 'GroupWorker']
     }
     case 'librdkafka':
       return [newestPython, here('worker.py')]
     case 'franz-go':
-      return [goWorker()]
+      return [goWorker.path]
     case 'platformatic':
       return [process.execPath, here('worker-platformatic.ts')]
   }

@@ -1,7 +1,8 @@
 // The source loses records that were copied, while no link runs. It then grows past the copy, so end offsets show nothing.
 
 import assert from 'node:assert/strict'
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { dump, type Migration, produce } from './migration.ts'
 
 const values = (prefix: string, count: number): string[] => Array.from({ length: count }, (_, i) => `${prefix} ${i}`)
@@ -15,11 +16,11 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
     await migration.createTopic(topic, 1, unclean)
     await produce(from, topic, values('kept', 10))
   }
-  await second.stop()
+  await second.kill()
   await produce(from, 'diverged', values('lost', 10))
   let link = migration.spawnLink('start')
   for (const topic of harmed) await migration.untilCopied(link, topic)
-  await link.stop()
+  await link.kill()
   const copies = () => Promise.all(harmed.map((topic) => dump(to, topic)))
   const before = await copies()
 
@@ -44,7 +45,7 @@ export async function stopOnDivergence(migration: Migration): Promise<void> {
   await migration.untilCopied(link, 'healthy')
   const refusal = await migration.refusal('promote', '--yes', '--wait', '10')
   for (const topic of harmed) {
-    await link.prints(new RegExp(`topic=${topic}|${topic}-0`))
+    await link.says(new RegExp(`topic=${topic}|${topic}-0`))
     assert.ok(refusal.includes(topic), refusal)
   }
   await migration.refusal('verify')

@@ -1,10 +1,10 @@
 // An Apache Kafka cluster that a link follows: the newest version with a KRaft controller, or the oldest supported one with ZooKeeper.
 // The controller is a process of its own, so that every broker can be killed.
 
-import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { ended, runOk } from '../../../src/chaos/processes/process.ts'
+import { Program } from '../../../harness/program.ts'
+import { runOk } from '../../../src/chaos/processes/process.ts'
 import { ProcessServer } from '../../../src/chaos/processes/server.ts'
 import { freePorts } from '../../../src/env/node/testing/free-ports.ts'
 import { SECURITY_PROTOCOLS } from '../../../src/security/security-protocol.ts'
@@ -80,33 +80,25 @@ export async function startKafkaSource(options: KafkaSourceOptions): Promise<Kaf
   const [main, lines] = isKraft
     ? ['kafka.Kafka', [...common, ...controllerSettings(controllerPort)]]
     : ['org.apache.zookeeper.server.ZooKeeperServerMain', zooKeeperSettings(controllerPort)]
-  const controller = startJava([...jvm, main], await configure('controller', lines))
-  const killAll = (): void => {
-    controller.kill('SIGKILL')
+  const home = await configure('controller', lines)
+  const controller = new Program('java', [...jvm, main, propertiesIn(home)], { logFile: path.join(home, 'server.out') })
+  const killBrokers = (): void => {
     for (const broker of brokers) broker.signal('SIGKILL')
   }
-  process.once('exit', killAll)
+  process.once('exit', killBrokers)
   await Promise.all(brokers.map((broker) => broker.start()))
   return {
     bootstrap: brokers.map(({ bootstrap }) => bootstrap).join(','),
     brokers,
     sessionTimeoutMs: SESSION_TIMEOUT_MS,
     close: async () => {
-      process.off('exit', killAll)
-      killAll()
-      await Promise.all([ended(controller), ...brokers.map((broker) => broker.kill())])
+      process.off('exit', killBrokers)
+      await Promise.all([controller.kill(), ...brokers.map((broker) => broker.kill())])
     },
   }
 }
 
 const propertiesIn = (directory: string): string => path.join(directory, 'server.properties')
-
-function startJava(args: readonly string[], directory: string): ChildProcess {
-  const out = openSync(path.join(directory, 'server.out'), 'a')
-  const child = spawn('java', [...args, propertiesIn(directory)], { stdio: ['ignore', out, out] })
-  closeSync(out)
-  return child
-}
 
 function commonSettings(options: KafkaSourceOptions, controllerPort: number): string[] {
   const protocols = SECURITY_PROTOCOLS.map((name) => `${name}:${name}`)

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import kafkajs from 'kafkajs'
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
-import type { Program } from '../program.ts'
+import { Program } from '../../../harness/program.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { dump, finish, ISOLATION_LEVELS, type Migration, produce } from './migration.ts'
 
 const COPY_KILLS = 36
@@ -57,7 +58,7 @@ async function createTopicWithGaps(migration: Migration): Promise<void> {
     await produce(from, 'gaps', ['replaced:d'])
     count += 4
     await sleep(500)
-    return (await dump(from, 'gaps')).length < count - 10 ? true : undefined
+    return (await dump(from, 'gaps')).length < count - 10
   })
   const configEntries = [{ name: 'cleanup.policy', value: 'delete' }]
   const resources = [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: 'gaps', configEntries }]
@@ -85,7 +86,7 @@ async function killWhileCopying(migration: Migration): Promise<Program> {
     if (kill % 14 === 0) await killBroker(migration, kill / 14 - 1)
     else if (kill % 3 === 0) await killNode(migration)
     else {
-      await link.stop()
+      await link.kill()
       link = migration.spawnLink('start')
     }
   }
@@ -98,8 +99,8 @@ async function killWhilePromoting(migration: Migration): Promise<void> {
     const promotion = migration.spawnLink('promote', '--yes')
     await sleep(400 * kill + randomInt(400))
     if (kill === 3) await killBroker(migration, 0, promotion)
-    else if (kill % 4 === 0) await Promise.all([killNode(migration), promotion.stop()])
-    else await promotion.stop()
+    else if (kill % 4 === 0) await Promise.all([killNode(migration), promotion.kill()])
+    else await promotion.kill()
   }
 }
 
@@ -113,13 +114,13 @@ async function killNode({ nodes }: Migration): Promise<void> {
 async function killBroker(migration: Migration, id: number, also?: Program): Promise<void> {
   const { source } = migration
   await source.brokers[id]!.kill()
-  await also?.stop()
+  await also?.kill()
   await sleep(source.sessionTimeoutMs + 1000)
   await migration.restartBroker(id)
   await waitFor('the in-sync replicas of the source', 120_000, async () => {
     const { topics } = await migration.admin.fetchTopicMetadata()
     const partitions = topics.flatMap((topic) => topic.partitions)
-    return partitions.every(({ isr, replicas }) => isr.length === replicas.length) ? true : undefined
+    return partitions.every(({ isr, replicas }) => isr.length === replicas.length)
   })
 }
 

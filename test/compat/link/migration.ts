@@ -4,13 +4,13 @@ import assert from 'node:assert/strict'
 import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
+import { Program } from '../../../harness/program.ts'
+import { CHRONIK } from '../../../harness/paths.ts'
 import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
 import { type Finished, run, runOk } from '../../../src/chaos/processes/process.ts'
-import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'
 import { type KafkaSource, type SourceVersion, startKafkaSource } from './kafka-source.ts'
 
-const CHRONIK = path.resolve(import.meta.dirname, '../../../bin/chronik')
 const COMMAND_TIMEOUT_MS = 300_000
 
 export const ISOLATION_LEVELS = ['read_committed', 'read_uncommitted'] as const
@@ -66,7 +66,7 @@ export class Migration {
 
   /** `chronik link …` in the background. */
   spawnLink(...words: string[]): Program {
-    return new Program(this.context, CHRONIK, this.#linkArguments(words))
+    return this.context.start(CHRONIK, this.#linkArguments(words))
   }
 
   /** `chronik link …`, which must succeed. */
@@ -85,8 +85,8 @@ export class Migration {
   /** A role of applications.py; resolves when it is connected. */
   async application(role: string, bootstrap: string): Promise<Program> {
     const script = path.join(import.meta.dirname, 'applications.py')
-    const program = new Program(this.context, '/usr/bin/python3', [script, role, bootstrap])
-    await program.until(`the application ${role}`, () => program.output.includes('ready\n'))
+    const program = this.context.start('/usr/bin/python3', [script, role, bootstrap])
+    await program.says(/ready\n/)
     return program
   }
 

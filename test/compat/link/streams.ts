@@ -37,7 +37,7 @@ export async function moveStreamsApplication(migration: Migration): Promise<void
     return (await dump(from, 'counts')).length >= 30 * LINES_PER_ROUND
   })
   await write(from)
-  await inSource.stop()
+  await inSource.kill()
   await write(from)
   // The promotion waits until the source has timed out the application's transaction and session.
   await migration.link('promote', '--yes', '--wait', '120')

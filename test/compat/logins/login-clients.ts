@@ -7,10 +7,11 @@ import { runOk } from '../../../src/chaos/processes/process.ts'
 import type { LoginClientName } from '../../../harness/docs/client-logins.ts'
 import { HostClient } from '../client.ts'
 import { check } from '../clients/host.ts'
-import { goClients, newestPython } from '../../../harness/install/provide.ts'
+import { newestPython } from '../../../harness/install/provide.ts'
 import type { Context } from '../suite.ts'
 import type { EnterRequest, StayRequest } from './access.ts'
 import type { SecuredNode } from './secured-node.ts'
+import { goClients } from '../needs.ts'
 
 export interface LoginClient {
   enter(request: EnterRequest): Promise<void>
@@ -29,8 +30,8 @@ const programs: Readonly<Record<ProgramName, () => readonly [string, ...string[]
   'kafka-python-3': () => [newestPython, program('logins.py'), 'kafka-python'],
   kafkajs: () => [process.execPath, program('logins.ts'), 'kafkajs'],
   platformatic: () => [process.execPath, program('logins.ts'), 'platformatic'],
-  'franz-go': () => [goClients(), 'franz-go'],
-  sarama: () => [goClients(), 'sarama'],
+  'franz-go': () => [goClients.path, 'franz-go'],
+  sarama: () => [goClients.path, 'sarama'],
 }
 
 export function openLoginClient(

@@ -1,6 +1,7 @@
 // Who does not belong hears it soon, in words that a person understands, and the log of the node has the reason.
 
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { clientLogins, type LoginClientName, type LoginWay } from '../../../harness/docs/client-logins.ts'
 import { check } from '../clients/host.ts'
 import type { LoginBench } from '../suites/logins.ts'
@@ -112,7 +113,7 @@ function refusalTest({ node, clients }: LoginBench, refusal: Refusal): Test {
       check(complaints.length === 0, complaints.join('\n'))
       await waitFor(`the log has ${logged.join(', ')}`, 2_000, () => {
         const log = node.log.slice(before)
-        return logged.every((line) => line.test(log)) ? true : undefined
+        return logged.every((line) => line.test(log))
       })
     },
   }

@@ -2,7 +2,8 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { rclone, s3Server, seaweedfs } from '../../../harness/install/provide.ts'
+import { rclone, seaweedfs } from '../../../harness/install/provide.ts'
+import { s3Server } from '../needs.ts'
 
 export const SERVER_KINDS = ['versitygw', 'SeaweedFS', 'rclone'] as const
 export type ServerKind = (typeof SERVER_KINDS)[number]
@@ -23,7 +24,7 @@ export const serverCommands: Readonly<
   Record<ServerKind, (place: ServerPlace) => readonly [program: string, ...args: string[]]>
 > = {
   versitygw: ({ directory, port }) => [
-    s3Server(),
+    s3Server.path,
     ...['-address', `127.0.0.1:${port}`],
     ...['-buckets', path.join(directory, 'buckets')],
     ...['-attributes', path.join(directory, 'attributes')],

@@ -3,9 +3,11 @@
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../../../harness/wait.ts'
+import { CHRONIK } from '../../../harness/paths.ts'
 import { CommandProcess } from '../../../src/chaos/processes/command-process.ts'
 import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
-import { runOk, sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { runOk, sleep } from '../../../src/chaos/processes/process.ts'
 import { findDirectory } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
@@ -16,7 +18,6 @@ import { SERVER_PORTS, type ServerKind } from './server-commands.ts'
 export const BUCKET = 'trial'
 export const TRIAL_PORTS = PORTS + SERVER_PORTS
 
-const CHRONIK = path.resolve(import.meta.dirname, '../../../bin/chronik')
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1]
 const ROUNDS = 6
@@ -98,8 +99,10 @@ export class StoreTrial {
     await this.#cluster.open()
     await this.#run(['cluster', 'wait', '--timeout', '200'], this.#http)
     const first = this.#begin('restore')
-    await waitFor('the restore to write records', WAIT_MS, () =>
-      !first.isRunning || this.#segmentStarts(1, 0).length > 0 ? true : undefined,
+    await waitFor(
+      'the restore to write records',
+      WAIT_MS,
+      () => !first.isRunning || this.#segmentStarts(1, 0).length > 0,
     )
     await this.#killCommand()
     await Promise.all([
@@ -162,9 +165,7 @@ export class StoreTrial {
   async #untilTiered(): Promise<void> {
     const isTiered = (node: number): boolean =>
       PARTITIONS.every((one) => (this.#segmentStarts(node, one)[0] ?? 0) > RECORDS / 2)
-    await waitFor('most records to have left every disk', WAIT_MS, () =>
-      this.#cluster.ids.every(isTiered) ? true : undefined,
-    )
+    await waitFor('most records to have left every disk', WAIT_MS, () => this.#cluster.ids.every(isTiered))
   }
 
   #segmentStarts(node: number, partition: number): readonly number[] {

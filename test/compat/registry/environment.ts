@@ -1,10 +1,12 @@
 // Installs the foreign programs of the registry suite into the cache, in pinned versions.
 
 import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { goProgram } from '../../../harness/install/compile.ts'
+import { cacheDirectory } from '../../../harness/install/cache.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { buildGoProgram, builtFrom, cacheDirectory, orInstall, works } from '../../../harness/install/provide.ts'
+import { orInstall, works, required } from '../../../harness/install/provide.ts'
 
 const PYTHON_PACKAGES = [
   'confluent-kafka[avro,json,protobuf,schemaregistry]==2.15.0',
@@ -33,10 +35,6 @@ async function cached(pins: string, fill: (directory: string) => Promise<void>):
   return directory
 }
 
-function required(whyMissing: string | undefined): void {
-  if (whyMissing !== undefined) throw new Error(whyMissing)
-}
-
 /** Returns the interpreter. */
 export async function installPython(): Promise<string> {
   const environment = await cached(PYTHON_PACKAGES.join(' '), async (directory) => {
@@ -58,13 +56,7 @@ export async function installJavaScript(): Promise<string> {
 }
 
 /** Returns the program. */
-export async function installGo(): Promise<string> {
-  const sources = path.join(import.meta.dirname, 'go')
-  const files = readdirSync(sources).map((name) => path.join(sources, name))
-  const program = builtFrom('registry-go', files.sort())
-  required(await buildGoProgram(sources, program))
-  return program
-}
+export const installGo = (): Promise<string> => goProgram('registry-go', path.join(import.meta.dirname, 'go')).build()
 
 /** Returns a checkout. CONFLUENT_KAFKA_PYTHON_GIT names another clone to take it from. */
 export function installConfluentTests(): Promise<string> {

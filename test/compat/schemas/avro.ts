@@ -1,20 +1,21 @@
 // Compares our Avro verdicts and printed schemas with those of Apache Avro's Java library.
 
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { builtFrom } from '../../../harness/install/cache.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { avroFormat } from '../../../src/schemas/avro/format.ts'
 import { randomAvroPair } from '../../../src/schemas/testing/random-avro.ts'
-import { builtFrom, mavenJars, provideJava } from '../../../harness/install/provide.ts'
+import { mavenJars, provideJava } from '../../../harness/install/provide.ts'
 
 /** Throws at the first difference, and otherwise returns a summary. */
 export async function compareWithApacheAvro(directory: string, seed: number, count: number): Promise<string> {
   const pom = path.join(import.meta.dirname, 'pom.xml')
   const jars = builtFrom('avro', [pom])
   assert.ifError(await provideJava())
-  if (!existsSync(jars)) assert.ifError(await mavenJars(pom, jars, 'Avro'))
+  await mavenJars(pom, jars)
   const pairs = Array.from({ length: count }, (_, i) => randomAvroPair(new Prng(`avro ${seed + i}`)))
   const [input, output] = [path.join(directory, 'pairs'), path.join(directory, 'verdicts')]
   writeFileSync(input, pairs.map((pair) => `${pair.join('\t')}\n`).join(''))

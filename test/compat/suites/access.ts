@@ -3,6 +3,7 @@
 
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import {
   decisions,
   packed,
@@ -13,7 +14,6 @@ import {
 } from '../../../src/security/testing/decision-cases.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { equal } from '../clients/host.ts'
-import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Suite } from '../suite.ts'
 
 const fixture = path.resolve(import.meta.dirname, '../../../src/security/fixtures/kafka-4.3.0-decisions.txt')
@@ -27,9 +27,8 @@ export const accessSuite: Suite = {
       name: '100,000 decisions are those of Kafka (WRITE_KAFKA_DECISIONS writes them)',
       run: async () => {
         const scenarios = Array.from({ length: SCENARIOS }, (_, seed) => scenario(seed))
-        const libraries = path.join(kafkaLibraries, '*')
         const quiet = '-Dorg.apache.logging.log4j.level=OFF'
-        const finished = await runOk('java', [quiet, '-cp', libraries, program], {
+        const finished = await runOk('java', [quiet, '-cp', kafkaClassPath, program], {
           input: scenarios.flatMap(linesOf).join(''),
           timeoutMs: 50_000,
         })

@@ -2,11 +2,11 @@
 
 import path from 'node:path'
 import kafkajs from 'kafkajs'
+import { serverOf } from '../../../harness/kafka/kafka-server.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
-import { ChronikServer, type Server } from '../../../src/chaos/processes/server.ts'
-import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
+import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
-import { kafkaLibraries, newestPython } from '../../../harness/install/provide.ts'
+import { newestPython } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const SETTINGS = [
@@ -38,10 +38,7 @@ async function secured(context: Context): Promise<Server> {
   const { kind } = context.server
   const directory = path.join(context.directory, 'acls')
   const free = { directory, port: await context.freePorts(2) }
-  const server =
-    kind === 'kafka'
-      ? new KafkaServer({ ...free, settings: SETTINGS }, kafkaLibraries)
-      : new ChronikServer({ ...free, settings: SETTINGS.flatMap((one) => ['--set', one]) })
+  const server = serverOf(kind, { ...free, settings: SETTINGS })
   await server.start()
   return server
 }

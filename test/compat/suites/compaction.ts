@@ -1,7 +1,7 @@
 // Compacted topics as clients see them: of each key the newest record stays, with its offset; keys are required.
 
+import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 import type { Context, Suite } from '../suite.ts'
 
 /** The cleaner looks every 15 s, and tombstones take another look. */
@@ -98,7 +98,7 @@ async function outlived(context: Context): Promise<void> {
   const beginning = ['-C', '-t', topic, '-p', '0', '-o', 'beginning', '-e', '-q', '-f', '%o\\n']
   await waitFor('compaction', WAIT_MS, async () => {
     const { stdout } = await context.kcat.kcat(beginning)
-    return stdout.toString() === '1\n2\n' ? true : undefined
+    return stdout.toString() === '1\n2\n'
   })
   const [wanted] = await context.kcat.consume(topic, [2])
   equal(wanted?.count, 2, 'records that kcat reads')

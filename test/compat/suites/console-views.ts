@@ -1,6 +1,7 @@
 // Each view of the console against what the admin API answers.
 
 import kafkajs from 'kafkajs'
+import { waitFor } from '../../../harness/wait.ts'
 import type {
   ChaosReport,
   ClusterEvent,
@@ -12,7 +13,6 @@ import type {
   TopicRow,
 } from '../../../console/api/types.ts'
 import { bytes, count, many } from '../../../console/words/format.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 import type { Test } from '../suite.ts'
 import type { ConsoleBench } from './console.ts'
@@ -129,7 +129,7 @@ async function groups({ console, cluster }: ConsoleBench): Promise<void> {
   await consumer.subscribe({ topic: 'read', fromBeginning: true })
   const read = new Set<string>()
   await consumer.run({ eachMessage: async ({ message }) => void read.add(message.offset) })
-  await waitFor('five messages', 20_000, () => (read.size === 5 ? true : undefined))
+  await waitFor('five messages', 20_000, () => read.size === 5)
   await console.go('groups')
   const listed = async (): Promise<unknown> => {
     const { groups: all } = await console.api<{ groups: readonly GroupRow[] }>('/groups')

@@ -3,14 +3,14 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { Program } from '../../../harness/program.ts'
 import { equal } from '../clients/host.ts'
 import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from '../ecosystem/connect.ts'
 import { connectPipeline, flinkPipeline, springPipeline, streamsPipeline } from '../ecosystem/pipelines.ts'
 import { KILL_RUN_TIMEOUT_MS, runUnderKills } from '../exactly-once/kill-run.ts'
 import { startPostgres } from '../ecosystem/postgres.ts'
 import { javaProgram } from '../ecosystem/java.ts'
-import type { Program } from '../program.ts'
-import { provideJava } from '../../../harness/install/provide.ts'
+import { provideJava, required } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 /** Includes the download of the libraries. */
@@ -20,8 +20,7 @@ export const ecosystemSuite: Suite = {
   name: 'ecosystem',
   needs: ['kcat'],
   async tests(context) {
-    const missing = await provideJava()
-    if (missing !== undefined) throw new Error(missing)
+    required(await provideJava())
     const tests = {
       'Streams counts at least once, and restores its state after a kill': streams,
       'Connect copies a file in distributed mode': connect,
@@ -96,12 +95,12 @@ async function streams(context: Context): Promise<void> {
       return partitions.reduce((sum, { offset }) => sum + Number(offset), 0) === 12
     }),
   )
-  await first.stop()
+  await first.kill()
 
   await context.send(input, 1, 0, 3)
   const second = start('state-2')
   await counted(second, ['0=3', '1=3', '2=3'])
-  await second.stop()
+  await second.kill()
 }
 
 async function connect(context: Context): Promise<void> {
@@ -127,7 +126,7 @@ async function connect(context: Context): Promise<void> {
   await worker.until('the offset of the source', async () =>
     (await values(context, `${topic}-offset`)).includes('{"position":6}'),
   )
-  await worker.stop()
+  await worker.kill()
   equal(worker.output.match(/^\S+ ERROR .*/gm)?.join('\n') ?? '', '', 'errors of the worker')
 }
 
@@ -135,10 +134,10 @@ async function flink(context: Context): Promise<void> {
   const [input, output] = await topics(context)
   const java = await javaProgram(context, 'flink', 'FlinkCopy')
   const job = java(context.server.bootstrap, input, output)
-  await job.prints(/EXACTLY_ONCE failed.*timeout is larger.*transaction\.max\.timeout\.ms/)
+  await job.says(/EXACTLY_ONCE failed.*timeout is larger.*transaction\.max\.timeout\.ms/)
   await copied(context, job, output)
   await committed(context, job, input, input)
-  await job.stop()
+  await job.kill()
 }
 
 async function debezium(context: Context): Promise<void> {
@@ -159,7 +158,7 @@ async function debezium(context: Context): Promise<void> {
     await engine.until('the stored offset', async () =>
       (await values(context, `${topic}-offsets`)).some((value) => value.includes('"lsn"')),
     )
-    await engine.stop()
+    await engine.kill()
   } finally {
     await postgres.stop()
   }
@@ -170,5 +169,5 @@ async function spark(context: Context): Promise<void> {
   const java = await javaProgram(context, 'spark', 'SparkCopy')
   const query = java(context.server.bootstrap, input, output, path.join(context.directory, 'spark'))
   await copied(context, query, output)
-  await query.stop()
+  await query.kill()
 }

@@ -2,9 +2,9 @@
 // server is killed, and after its restart a new member goes on exactly where they had committed. All clients go through it
 // at the same time, so that the run waits for rebalances once and kills the server once.
 
+import { waitFor } from '../../../harness/wait.ts'
 import type { ClientName, Context, Suite, Test } from '../suite.ts'
 import type { Client, MemberStatus } from '../client.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 
 const partitions = 4
 
@@ -91,7 +91,7 @@ async function until(
   try {
     await waitFor(what, 40_000, async () => {
       last = await Promise.all(members.map((member) => client.status(`${id}-${member}`)))
-      return holds(last) ? true : undefined
+      return holds(last)
     })
   } catch (error) {
     throw new Error(`${what}: ${JSON.stringify(last)}`, { cause: error })
@@ -142,7 +142,7 @@ async function committedIs(context: Context, group: Group, expected: number): Pr
       const [fetched] = await retriable(admin.fetchOffsets({ groupId: id, topics: [topic] }), [])
       offsets = fetched?.partitions.map(({ offset }) => offset) ?? []
       const all = offsets.length === partitions && offsets.every((o) => o === String(expected))
-      return all ? true : undefined
+      return all
     }).catch((error: Error) => {
       throw new Error(`${error.message}: ${offsets.join(' ')}`)
     }),
@@ -220,7 +220,7 @@ async function mixed(context: Context): Promise<void> {
   const all = (what: string, holds: () => boolean): Promise<boolean> =>
     waitFor(what, 30_000, async () => {
       last = await Promise.all(clients.map((client) => client.status(topic)))
-      return holds() ? true : undefined
+      return holds()
     }).catch((error: Error) => {
       throw new Error(`${error.message}: ${JSON.stringify(last)}`)
     })

@@ -4,8 +4,8 @@
 import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { cacheDirectory } from '../../../harness/install/cache.ts'
 import { check } from '../clients/host.ts'
-import { cacheDirectory } from '../../../harness/install/provide.ts'
 import { type Finished, run, runOk } from '../../../src/chaos/processes/process.ts'
 import type { Context, Suite, Test } from '../suite.ts'
 

@@ -2,9 +2,10 @@
 
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'
+import { waitFor } from '../../../harness/wait.ts'
 import { parseAddress } from '../../../src/base/given-values.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { readCommandConfig } from '../../../src/cli/connect/command-config.ts'
 import { commandsFor, type Setting } from '../../../src/cli/testing/run-command.ts'
 import { setPassword } from '../../../src/client/admin/users.ts'
@@ -131,9 +132,7 @@ async function check({ version, logins, kafka, chronik }: Bench): Promise<void> 
 async function follow({ logins, kafka, chronik }: Bench): Promise<void> {
   const from = `--from-config ${logins['scram-512']} --topic orders`
   const shows = (line: string, pattern: RegExp, isThere = true) =>
-    waitFor(`${pattern} in ${line}`, WAIT_MS, async () =>
-      pattern.test(await chronik(line)) === isThere ? true : undefined,
-    )
+    waitFor(`${pattern} in ${line}`, WAIT_MS, async () => pattern.test(await chronik(line)) === isThere)
   await chronik('acl add --user local --allow read --topic orders')
   await kafka('acl add --user alice --allow read --topic orders')
   let isDone = false
@@ -181,7 +180,7 @@ async function verifyCompacted({ bootstrap, kafka, chronik }: Bench): Promise<vo
     await waitFor('compaction', 2 * WAIT_MS, async () => {
       await sleep(500)
       await write('a', '4')
-      return /state +2 /.test(await chronik(`link verify ${from}`)) ? true : undefined
+      return /state +2 /.test(await chronik(`link verify ${from}`))
     })
     await producer.begin()
     await producer.send({ topic: 'state', key: Buffer.from('e'), value: Buffer.from('5') })

@@ -3,11 +3,11 @@
 
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
+import { Program } from '../../../harness/program.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { commandLines } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
-import { Program } from '../program.ts'
-import { orInstall, works } from '../../../harness/install/provide.ts'
+import { orInstall, works, required } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 import { followTutorial } from './tutorial.ts'
 
@@ -76,11 +76,13 @@ export const manualSuite: Suite = {
   needs: ['kcat'],
   async tests(context) {
     if (context.server.kind !== 'chronik') return []
-    const missing = await orInstall(
-      async () => (await works('jq', ['-V'])) && (await works('openssl', ['version'])) && (await works('curl', ['-V'])),
-      ['jq', 'openssl', 'curl'],
+    required(
+      await orInstall(
+        async () =>
+          (await works('jq', ['-V'])) && (await works('openssl', ['version'])) && (await works('curl', ['-V'])),
+        ['jq', 'openssl', 'curl'],
+      ),
     )
-    if (missing !== undefined) throw new Error(missing)
     const reader = new Reader(context, await context.freePorts(3))
     const all = Object.keys(PAGES).flatMap(linesOf)
     const stale = [
@@ -158,7 +160,7 @@ class Reader {
   async #start(line: string): Promise<void> {
     await this.#node?.stop('SIGTERM')
     const args = this.#shell('', `exec ${line}`)
-    this.#node = new Program(this.#context, 'bash', args, { cwd: this.#cwd })
+    this.#node = this.#context.start('bash', args, { cwd: this.#cwd })
     await this.#node.until('the node', async () => (await this.#failureOf('chronik topic list')) === '')
   }
 }

@@ -4,11 +4,10 @@
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import kafkajs from 'kafkajs'
-import { ended, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
 import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { equal } from '../clients/host.ts'
 import { startMirrorMaker } from '../../../harness/kafka/mirror-maker.ts'
-import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const START_MS = 90_000
@@ -32,7 +31,7 @@ async function mirror(context: Context): Promise<void> {
   const directory = path.join(context.directory, 'mirror')
   mkdirSync(directory, { recursive: true })
   const options = { directory: path.join(directory, 'kafka'), port: await context.freePorts(2) }
-  const source = new KafkaServer(options, kafkaLibraries)
+  const source = new KafkaServer(options)
   await source.start()
   try {
     const topic = context.topic('orders')
@@ -44,8 +43,7 @@ async function mirror(context: Context): Promise<void> {
     try {
       await compare(context, `old.${topic}`)
     } finally {
-      maker.child.kill('SIGKILL')
-      await ended(maker.child)
+      await maker.program.kill()
     }
     const errors = readFileSync(maker.log, 'utf8').match(/^.*(ERROR|Could not).*$/gm) ?? []
     equal(errors.join('\n'), '', 'errors of MirrorMaker')
@@ -99,22 +97,20 @@ async function compare(context: Context, topic: string): Promise<void> {
       const entries = found[0]?.configEntries ?? []
       return Object.fromEntries(entries.map((one) => [one.configName, one.configValue]))
     }
-    await waitFor(`the topic ${topic}`, 2 * START_MS, async () =>
-      (await admin.listTopics()).includes(topic) ? true : undefined,
-    )
+    await waitFor(`the topic ${topic}`, 2 * START_MS, async () => (await admin.listTopics()).includes(topic))
     await waitFor(`the configs of ${topic}`, START_MS, async () => {
       const configs = await described()
       const isSame = Object.entries(CONFIGS).every(([name, value]) => configs[name] === value)
-      return isSame ? true : undefined
+      return isSame
     })
     await waitFor(`the records of ${topic}`, START_MS, async () => {
       const [end] = await admin.fetchTopicOffsets(topic)
-      return end?.high === '3' ? true : undefined
+      return end?.high === '3'
     })
     await waitFor(`the offsets of ${GROUP}`, START_MS, async () => {
       const [offsets] = await admin.fetchOffsets({ groupId: GROUP, topics: [topic] })
       // It translates an offset to the next one that it is sure of, which may lie before.
-      return Number(offsets?.partitions[0]?.offset) > 0 ? true : undefined
+      return Number(offsets?.partitions[0]?.offset) > 0
     })
   })
 }

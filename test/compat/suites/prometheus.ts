@@ -4,10 +4,11 @@
 import kafkajs from 'kafkajs'
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../../../harness/wait.ts'
 import { parseAddresses } from '../../../src/base/given-values.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
 import { ClusterProcesses } from '../../../src/chaos/processes/nodes.ts'
-import { run, runOk, sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { run, runOk, sleep } from '../../../src/chaos/processes/process.ts'
 import { alterQuotas } from '../../../src/client/admin/quotas.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { ShareConsumer } from '../../../src/client/share/share-consumer.ts'
@@ -102,7 +103,7 @@ class Watched {
     await this.#consumer.run({ autoCommitInterval: 500, eachMessage: () => Promise.resolve() })
     await waitFor('the lag of the group', 30_000, async () => {
       const lag = await this.prometheus.query(`chronik_group_lag_records{group="${GROUP}"}`)
-      return lag.length > 0 ? true : undefined
+      return lag.length > 0
     })
     await sleep(3_000) // rates need a few scrapes
   }
@@ -268,6 +269,6 @@ async function raised(prometheus: Prometheus, names: readonly string[]): Promise
       check(!/<(?:no value|error)/.test(text), text)
     }
     const seen = new Set(active.map(({ labels }) => labels['alertname']))
-    return seen.size === names.length ? true : undefined
+    return seen.size === names.length
   })
 }

@@ -2,9 +2,9 @@
 // promises must be in the topic.
 
 import path from 'node:path'
+import { kafkaClassPath } from '../../../harness/install/provide.ts'
 import { QUICKSTART_TOPIC, quickstarts, type Quickstart } from '../../../src/cli/start/quickstart.ts'
 import { check } from '../clients/host.ts'
-import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import { run, runOk } from '../../../src/chaos/processes/process.ts'
 import type { Context, Suite } from '../suite.ts'
 
@@ -27,9 +27,7 @@ async function paste(context: Context, lines: Quickstart): Promise<void> {
   if (lines.reader === 'sh') {
     await runOk('sh', ['-e', '-c', lines.text], { env, cwd: repository })
   } else {
-    const shell = await run('jshell', ['--class-path', path.join(kafkaLibraries, '*')], {
-      input: `${lines.text}\n/exit\n`,
-    })
+    const shell = await run('jshell', ['--class-path', kafkaClassPath], { input: `${lines.text}\n/exit\n` })
     check(shell.code === 0, `jshell ended with ${shell.code}\n${shell.stdout.toString()}`)
   }
   const { stdout } = await context.kcat.kcat(['-C', '-t', QUICKSTART_TOPIC, '-o', 'beginning', '-e', '-q'])

@@ -1,11 +1,10 @@
 // Quotas as Kafka's own tool sets, lists and removes them, and its producer held to one.
 
 import path from 'node:path'
-import { ChronikServer, type Server } from '../../../src/chaos/processes/server.ts'
-import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
+import { serverOf } from '../../../harness/kafka/kafka-server.ts'
+import { type Server } from '../../../src/chaos/processes/server.ts'
 import { check, equal } from '../clients/host.ts'
 import { askAboutQuotas } from '../clients/quota-requests.ts'
-import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import type { Context, Suite } from '../suite.ts'
 
 /** A second's worth at once, so that a short run shows the rate. */
@@ -29,10 +28,7 @@ export const quotasSuite: Suite = {
 async function measuring(context: Context): Promise<Server> {
   const { kind } = context.server
   const free = { directory: path.join(context.directory, 'quotas'), port: await context.freePorts(2) }
-  const server =
-    kind === 'kafka'
-      ? new KafkaServer({ ...free, settings: SETTINGS }, kafkaLibraries)
-      : new ChronikServer({ ...free, settings: SETTINGS.flatMap((one) => ['--set', one]) })
+  const server = serverOf(kind, { ...free, settings: SETTINGS })
   await server.start()
   return server
 }

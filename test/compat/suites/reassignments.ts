@@ -2,8 +2,8 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../../../harness/wait.ts'
 import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 import type { JavaClient, ToolResult } from '../client.ts'
 import { check, Digest, equal } from '../clients/host.ts'
 import { KcatClient } from '../kcat.ts'
@@ -187,10 +187,12 @@ async function unregister(tools: Tools): Promise<void> {
   const running = await tools.attempt('cluster', 'unregister', '--id', '4')
   check(running.status !== 0 && running.err.includes('is running'), running.out + running.err)
   await tools.nodes.stop(4)
-  await waitFor('node 4 to be unregistered', 20_000, async () =>
-    (await tools.attempt('cluster', 'unregister', '--id', '4')).status === 0 ? true : undefined,
+  await waitFor(
+    'node 4 to be unregistered',
+    20_000,
+    async () => (await tools.attempt('cluster', 'unregister', '--id', '4')).status === 0,
   )
-  await waitFor('node 4 to be removed', 60_000, async () => ((await endpoints()) === '1 2 3' ? true : undefined))
+  await waitFor('node 4 to be removed', 60_000, async () => (await endpoints()) === '1 2 3')
   equal(await quorum(), '1 2 3', 'the voters')
   equal(await tools.replicas('moved'), ['2,1,3'], 'the replicas')
 }

@@ -7,7 +7,6 @@ import { ChronikServer, type Server } from '../../../src/chaos/processes/server.
 import { APIS } from '../../../src/protocol/apis.ts'
 import { KafkaServer } from '../../../harness/kafka/kafka-server.ts'
 import { check } from '../clients/host.ts'
-import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import { configScripts } from '../responses/config-scripts.ts'
 import { consumerScripts } from '../responses/consumer-scripts.ts'
 import { Conversation, differences, type Script } from '../responses/conversation.ts'
@@ -45,10 +44,11 @@ export const responsesSuite: Suite = {
     if (context.server.kind !== 'chronik') return []
     const directory = path.join(context.directory, 'responses')
     const port = await context.freePorts(4)
-    const kafka = new KafkaServer(
-      { directory: path.join(directory, 'kafka'), port, settings: [...SETTINGS, ...KAFKA_SETTINGS] },
-      kafkaLibraries,
-    )
+    const kafka = new KafkaServer({
+      directory: path.join(directory, 'kafka'),
+      port,
+      settings: [...SETTINGS, ...KAFKA_SETTINGS],
+    })
     const chronik = new ChronikServer({
       directory: path.join(directory, 'chronik'),
       port: port + 2,

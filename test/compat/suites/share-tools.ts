@@ -1,6 +1,6 @@
 // Apache Kafka's own tools for share groups and group configs, run unchanged in one JVM.
 
-import { waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
 import type { Context, Suite } from '../suite.ts'
 
@@ -66,9 +66,7 @@ async function shareGroups(context: Context): Promise<void> {
   equal(await position(), '5 2', 'start offset and lag')
   const listed = await tool(context, 'groups', '--list', '--share')
   check(new RegExp(`${group}\\s+Share\\s+share`).test(listed), listed)
-  await waitFor('an empty group', 10_000, async () =>
-    (await admin('--describe', '--state')).includes('Empty') ? true : undefined,
-  )
+  await waitFor('an empty group', 10_000, async () => (await admin('--describe', '--state')).includes('Empty'))
   await admin('--reset-offsets', '--topic', topic, '--to-earliest', '--execute')
   equal(await position(), '0 7', 'after the reset')
   equal(await consume(7), ['0', '1', '2', '3', '4', '5', '6'], 'records after the reset')

@@ -3,14 +3,18 @@
 import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { check } from '../clients/host.ts'
-import type { Need } from '../../../harness/install/provide.ts'
 import { SERVER_KINDS, type ServerKind } from '../objects/server-commands.ts'
 import { BUCKET, StoreTrial, TRIAL_PORTS } from '../objects/store-trial.ts'
 import type { Suite } from '../suite.ts'
+import { type SuiteNeed } from '../needs.ts'
 
 const CONTRACT = path.resolve(import.meta.dirname, '../objects/endpoint-contract.ts')
 const TEST_MS_MAX = 600_000
-const NEEDS: Readonly<Record<ServerKind, Need>> = { versitygw: 's3-server', SeaweedFS: 'seaweedfs', rclone: 'rclone' }
+const NEEDS: Readonly<Record<ServerKind, SuiteNeed>> = {
+  versitygw: 's3-server',
+  SeaweedFS: 'seaweedfs',
+  rclone: 'rclone',
+}
 
 /** The tests of a suite build on each other. */
 export const storeSuites: readonly Suite[] = SERVER_KINDS.map((kind) => ({

@@ -2,7 +2,8 @@
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { check, equal } from '../clients/host.ts'
 import { dumpedOffsets } from '../segment-dump.ts'
 import type { ClientName, Context, Suite } from '../suite.ts'
@@ -162,5 +163,5 @@ async function bucketAway(tiered: TieredTopic): Promise<void> {
 async function deleted(tiered: TieredTopic): Promise<void> {
   check(tiered.filesOf('.log').length > 0, 'there are objects')
   await tiered.tool('TopicCommand', ['--delete', '--topic', tiered.topic])
-  await waitFor('the bucket to be empty', GONE_MS_MAX, () => (tiered.filesOf('').length === 0 ? true : undefined))
+  await waitFor('the bucket to be empty', GONE_MS_MAX, () => tiered.filesOf('').length === 0)
 }

@@ -3,11 +3,12 @@
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
 import { existsSync, readdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { kafkaClassPath } from '../../../harness/install/provide.ts'
+import { waitFor } from '../../../harness/wait.ts'
 import { check, equal } from '../clients/host.ts'
 import type { ToolResult } from '../client.ts'
-import { kafkaLibraries } from '../../../harness/install/provide.ts'
 import { dumpedOffsets } from '../segment-dump.ts'
-import { runOk, waitFor } from '../../../src/chaos/processes/process.ts'
+import { runOk } from '../../../src/chaos/processes/process.ts'
 import type { Context, Suite } from '../suite.ts'
 
 const mains = {
@@ -65,7 +66,7 @@ async function tool(
 /** The verifiable tools end in System.exit and print their summary in a hook of the JVM: they get one of their own. */
 async function ownJvm(name: keyof typeof mains, args: readonly string[]): Promise<string> {
   const quiet = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dorg.apache.logging.log4j.level=OFF']
-  const done = await runOk('java', [...quiet, '-cp', path.join(kafkaLibraries, '*'), mains[name], ...args])
+  const done = await runOk('java', [...quiet, '-cp', kafkaClassPath, mains[name], ...args])
   return done.stdout.toString()
 }
 

@@ -1,12 +1,11 @@
 // Read-process-write pipelines of unmodified clients, on three nodes, under SIGKILL of nodes and clients. The suites of the single
 // clients test commit, abort and fencing, and the suite `ecosystem` has the frameworks.
 
-import { readdirSync } from 'node:fs'
 import path from 'node:path'
+import { goProgram } from '../../../harness/install/compile.ts'
 import { KILL_RUN_TIMEOUT_MS, type Pipeline, runUnderKills } from '../exactly-once/kill-run.ts'
-import { buildGoProgram, builtFrom, javaClasses, kafkaLibraries } from '../../../harness/install/provide.ts'
-import { Program } from '../program.ts'
 import type { Context, Suite } from '../suite.ts'
+import { javaClients } from '../needs.ts'
 
 const source = (name: string): string => path.join(import.meta.dirname, '../exactly-once', name)
 const SHAPE = { kills: 4, instances: 2, partitions: 4 }
@@ -32,13 +31,13 @@ export const transactionsSuite: Suite = {
 
 function copier(context: Context): Pipeline {
   const jvm = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx256m']
-  const classPath = ['-cp', `${javaClasses()}:${path.join(kafkaLibraries, '*')}`]
+  const classPath = ['-cp', javaClients.path]
   return {
     ...SHAPE,
     name: 'copier',
     partitions: SHAPE.instances,
     start: ({ bootstrap, input, output }, instance) =>
-      new Program(context, 'java', [
+      context.start('java', [
         ...[...jvm, ...classPath, 'RepeatedCopier', '--broker-list', bootstrap],
         ...['--input-topic', input, '--input-partition', String(instance)],
         ...['--output-topic', output, '--consumer-group', 'copy', '--use-group-metadata'],
@@ -54,21 +53,17 @@ function confluent(context: Context): Pipeline {
     ...SHAPE,
     name: 'confluent',
     start: ({ bootstrap, input, output }, instance) =>
-      new Program(context, '/usr/bin/python3', [script, bootstrap, input, output, `copy-${instance}`]),
+      context.start('/usr/bin/python3', [script, bootstrap, input, output, `copy-${instance}`]),
   }
 }
 
 async function franzGo(context: Context): Promise<Pipeline> {
-  const directory = source('franz-go')
-  const files = readdirSync(directory).map((name) => path.join(directory, name))
-  const program = builtFrom('franz-go-copy', files.sort())
-  const failure = await buildGoProgram(directory, program)
-  if (failure !== undefined) throw new Error(failure)
+  const program = await goProgram('franz-go-copy', source('franz-go')).build()
   return {
     ...SHAPE,
     name: 'franz-go',
     start: ({ bootstrap, input, output }, instance) =>
-      new Program(context, program, [bootstrap, input, output, `copy-${instance}`]),
+      context.start(program, [bootstrap, input, output, `copy-${instance}`]),
   }
 }
 
@@ -79,6 +74,6 @@ function kafkajs(context: Context): Pipeline {
     instances: 1,
     exitsOnErrors: true,
     start: ({ bootstrap, input, output }) =>
-      new Program(context, process.execPath, [source('kafkajs-copy.ts'), bootstrap, input, output]),
+      context.start(process.execPath, [source('kafkajs-copy.ts'), bootstrap, input, output]),
   }
 }

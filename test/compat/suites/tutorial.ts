@@ -6,7 +6,6 @@ import path from 'node:path'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { showsOutput, transcript } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
-import { Program } from '../program.ts'
 import type { Context } from '../suite.ts'
 
 const root = path.resolve(import.meta.dirname, '../../..')
@@ -35,11 +34,11 @@ export async function followTutorial(context: Context): Promise<void> {
     scripts: { start: string }
   }
   const options = `--data-dir "$0/data" --kafka-port ${kafka} --raft-port ${raft} --http-port ${http}`
-  const cluster = new Program(context, 'bash', ['-c', `unset "\${!CHRONIK_@}"; ${scripts.start} ${options}`, cwd], {
+  const cluster = context.start('bash', ['-c', `unset "\${!CHRONIK_@}"; ${scripts.start} ${options}`, cwd], {
     cwd: root,
   })
   try {
-    await cluster.until('the cluster', () => cluster.output.includes('Lines to paste'))
+    await cluster.says(/Lines to paste/)
     check(showsOutput(start.output, cluster.output), `npm start printed:\n${cluster.output}`)
     const script = [
       'exec 2>&1; unset "${!CHRONIK_@}"',

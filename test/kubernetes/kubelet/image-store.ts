@@ -1,24 +1,15 @@
 // What containerd keeps of images, made once for each set of them: a machine begins with links to it, so that it has them at once.
 
-import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { ended, run, runOk, waitFor } from '../../../src/chaos/processes/process.ts'
+import { Program } from '../../../harness/program.ts'
+import { cachePath } from '../../../harness/paths.ts'
+import { run, runOk } from '../../../src/chaos/processes/process.ts'
 import { containerPrograms } from './install.ts'
 import { unusedPlugins } from './settings.ts'
 
-const cache = path.resolve(import.meta.dirname, '../../../.cache/kubernetes/stores')
+const cache = cachePath('kubernetes/stores')
 const startLimitMs = 30_000
 const importLimitMs = 300_000
 
@@ -64,25 +55,21 @@ async function fill(staging: string, archives: readonly string[]): Promise<void>
   const places = ['root', 'state'].map((name) => `${name} = "${path.join(staging, name)}"`)
   const lines = ['version = 2', ...places, `disabled_plugins = ${unused}`]
   writeFileSync(config, `${lines.join('\n')}\n[grpc]\naddress = "${socket}"\n`)
-  const log = openSync(path.join(staging, 'log'), 'a')
+
   const apart = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc']
-  const containerd = spawn('unshare', [...apart, 'containerd', '--config', config], {
-    stdio: ['ignore', log, log],
+  const containerd = new Program('unshare', [...apart, 'containerd', '--config', config], {
+    logFile: path.join(staging, 'log'),
     env: { PATH: [...containerPrograms.path, process.env['PATH']].join(':') },
   })
-  closeSync(log)
+
   try {
-    await waitFor('containerd', startLimitMs, () => {
-      if (containerd.exitCode === null) return existsSync(socket) || undefined
-      throw new Error(readFileSync(path.join(staging, 'log'), 'utf8').slice(-2000))
-    })
+    await containerd.until('its socket', () => existsSync(socket), { timeoutMs: startLimitMs, pollMs: 50 })
     for (const archive of archives) {
       const where = ['--address', socket, '--namespace', 'k8s.io']
       const take = [...where, 'images', 'import', archive]
       await runOk(containerPrograms.ctr, take, { timeoutMs: importLimitMs })
     }
   } finally {
-    containerd.kill('SIGKILL')
-    await ended(containerd)
+    await containerd.kill()
   }
 }

@@ -4,7 +4,8 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { ended, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { ended } from '../../../src/chaos/processes/process.ts'
 import { programs } from '../plane/install.ts'
 import type { NodeObject } from '../plane/objects.ts'
 import { ApiError, type Machine, type Plane, type PodNetwork } from '../plane/plane.ts'
@@ -161,7 +162,7 @@ export class Kubelet {
         ({ ok }) => ok,
         () => false, // it does not listen yet
       )
-      return (isUp && (await this.#isRegistered())) || undefined
+      return isUp && (await this.#isRegistered())
     })
   }
 

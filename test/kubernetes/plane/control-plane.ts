@@ -1,11 +1,12 @@
 // The processes of a real control plane: etcd, the API server, the controllers, the scheduler, and the proxy that makes services'
 // addresses work. What only large or long-lived clusters need is off, since all of this shares its processors with what is tested.
 
-import { spawn, type ChildProcess } from 'node:child_process'
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { ended, runOk, waitFor } from '../../../src/chaos/processes/process.ts'
+import { Program } from '../../../harness/program.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { runOk } from '../../../src/chaos/processes/process.ts'
 import { hub, hubName, machineRange, podRange, serviceRange } from './addresses.ts'
 import { programs } from './install.ts'
 import { KubeClient, type KubeServer } from './kube-client.ts'
@@ -45,7 +46,7 @@ const controllers = [
 
 export class ControlPlane {
   readonly #options: ControlPlaneOptions
-  readonly #running: { readonly name: string; readonly child: ChildProcess }[] = []
+  readonly #running: Program[] = []
   #server: KubeServer | undefined
 
   constructor(options: ControlPlaneOptions) {
@@ -81,10 +82,7 @@ export class ControlPlane {
   }
 
   async stop(): Promise<void> {
-    for (const { child } of this.#running.toReversed()) {
-      child.kill('SIGKILL') // nothing of it is wanted again
-      await ended(child)
-    }
+    for (const program of this.#running.toReversed()) await program.kill()
     await runOk('umount', ['-l', this.#file('etcd')])
   }
 
@@ -93,14 +91,8 @@ export class ControlPlane {
   }
 
   #spawn(name: string, flags: readonly string[]): void {
-    const log = openSync(this.#file(`${name}.log`), 'a')
-    const child = spawn(path.join(programs, name), flags, {
-      stdio: ['ignore', log, log],
-      env: { PATH: process.env['PATH'] },
-    })
-    closeSync(log)
-    child.once('error', () => {}) // it has no exit code then, which `#untilReady` tells
-    this.#running.push({ name, child })
+    const options = { logFile: this.#file(`${name}.log`), env: { PATH: process.env['PATH'] } }
+    this.#running.push(new Program(path.join(programs, name), flags, options))
   }
 
   #writeKeys(token: string): void {
@@ -157,10 +149,7 @@ export class ControlPlane {
 
   async #untilReady(token: string): Promise<void> {
     await waitFor('the API server to be ready', startLimitMs, async () => {
-      for (const { name, child } of this.#running) {
-        if (child.exitCode === null && child.signalCode === null && child.pid !== undefined) continue
-        throw new Error(`${name} ended:\n${this.#tail(name)}`)
-      }
+      for (const program of this.#running) if (program.hasEnded) throw program.failure('ended')
       try {
         const certificate = readFileSync(this.#certificate, 'utf8')
         this.#server = { url: `https://${hub}:${apiPort}`, certificate, token }
@@ -168,12 +157,8 @@ export class ControlPlane {
         if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined // it makes it first
         throw error
       }
-      return (await isReady(this.#server)) || undefined
+      return await isReady(this.#server)
     })
-  }
-
-  #tail(name: string): string {
-    return readFileSync(this.#file(`${name}.log`), 'utf8').slice(-2000)
   }
 
   #writeKubeconfig(token: string): void {

@@ -1,12 +1,12 @@
 // Brings the programs of a control plane onto this machine: Kubernetes, etcd and Helm from conda-forge, nftables from Debian.
 
 import path from 'node:path'
-import { installFromConda } from '../../../harness/install/conda.ts'
-import { provide } from '../../../harness/install/provide.ts'
+import { cachePath } from '../../../harness/paths.ts'
+import { provide, installFromConda } from '../../../harness/install/provide.ts'
 import { whyNoNamespaces } from '../../../harness/not-runnable.ts'
 
 const packages = ['kubernetes-server=1.34.3', 'kubernetes-client=1.34.3', 'kubernetes-helm=4.2.0', 'etcd=3.4.16']
-const cache = path.resolve(import.meta.dirname, '../../../.cache/kubernetes')
+const cache = cachePath('kubernetes')
 
 /** Where the programs lie. Its name follows the versions, so that another list is another directory. */
 export const programs = path.join(cache, packages.map((name) => name.replace(/^.*=/, '')).join('-'), 'bin')

@@ -2,7 +2,9 @@
 // do. An address whose pod is gone answers nothing, as in most clouds: not even that it can't be reached.
 
 import { writeFileSync } from 'node:fs'
-import { run, runOk, waitFor } from '../../../src/chaos/processes/process.ts'
+import { signalProcess } from '../../../harness/program.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { run, runOk } from '../../../src/chaos/processes/process.ts'
 import {
   balancerRange,
   hub,
@@ -239,15 +241,7 @@ async function killProcesses(namespace: string): Promise<void> {
   await waitFor(`every process in ${namespace} to be gone`, 10_000, async () => {
     const { stdout } = await run('ip', ['netns', 'pids', namespace])
     const pids = stdout.toString().split('\n').filter(Boolean)
-    for (const pid of pids) kill(Number(pid))
-    return pids.length === 0 || undefined
+    for (const pid of pids) signalProcess(Number(pid), 'SIGKILL')
+    return pids.length === 0
   })
-}
-
-function kill(pid: number): void {
-  try {
-    process.kill(pid, 'SIGKILL')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error // it ended by itself
-  }
 }

@@ -2,9 +2,9 @@
 
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { runOk, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { runOk } from '../../../src/chaos/processes/process.ts'
 import type { Scenario } from '../scenario.ts'
-import { namesAddress } from './addresses.ts'
 import type { KubeObject, PersistentVolume, Service, VolumeClaim } from './objects.ts'
 import type { Machine, Plane, PodNetwork } from './plane.ts'
 
@@ -198,12 +198,12 @@ async function tryLost(plane: Plane, lost: Played): Promise<void> {
   await lost.machine.become('off')
   await waitFor(`${lost.name} to be told to go`, 60_000, async () => {
     const pod = await plane.api.get<Pod>(`${pods}/${lost.name}`)
-    return pod.metadata.deletionTimestamp !== undefined || undefined
+    return pod.metadata.deletionTimestamp !== undefined
   })
   await plane.kubectl(['delete', 'pod', lost.name, '--force', '--grace-period=0'])
   await waitFor(`another ${lost.name}`, 20_000, async () => {
     const { items } = await plane.api.list<Pod>(pods)
-    return items.some(({ metadata }) => metadata.name === lost.name && metadata.uid !== lost.uid) ? true : undefined
+    return items.some(({ metadata }) => metadata.name === lost.name && metadata.uid !== lost.uid)
   })
   const after = await volumeOf(plane, lost.name)
   if (after.metadata.uid !== before.metadata.uid) throw new Error('the volume is another one')

@@ -12,13 +12,14 @@ import {
   writeFileSync,
 } from 'node:fs'
 import path from 'node:path'
+import { cachePath } from '../../../harness/paths.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild } from '../../../harness/released/checkout.ts'
 import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
 import { imageRoot, type ImageRoot } from '../../image/root.ts'
 import { writeImageArchive, type ImageConfig } from '../kubelet/image-archive.ts'
 
-const cache = path.resolve(import.meta.dirname, '../../../.cache/kubernetes/images')
+const cache = cachePath('kubernetes/images')
 
 export interface PodImage {
   readonly tag: string

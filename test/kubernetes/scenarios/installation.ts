@@ -3,6 +3,7 @@
 
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { waitFor } from '../../../harness/wait.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { withClusterAt } from '../../../src/chaos/clients/addresses.ts'
@@ -11,12 +12,10 @@ import { loadClients } from '../../../src/chaos/clients/load-clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { Recorder } from '../../../src/chaos/history/recorder.ts'
 import { unavailableMs } from '../../../src/chaos/phases.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
-import { describe } from '../../../verify/cluster/bench.ts'
 import { Figures } from '../../../harness/load/figures.ts'
 import { Group } from '../../../harness/load/group.ts'
 import { probe } from '../../../harness/load/probe.ts'
-import { judged } from '../../../harness/load/judged.ts'
+import { judged, describeDelivery } from '../../../harness/load/judged.ts'
 import { findRelease } from '../../../harness/released/releases.ts'
 import { chart } from '../../helm/charts.ts'
 import { releasedChart } from '../../helm/released-chart.ts'
@@ -203,7 +202,7 @@ export class Installation {
     await this.#load?.stop()
     await this.#group?.finish()
     const failed = this.deliveries.filter(({ outcome }) => outcome !== 'ok')
-    for (const one of failed) this.problem(`not acknowledged: ${describe(one)}`)
+    for (const one of failed) this.problem(`not acknowledged: ${describeDelivery(one)}`)
     const { line, problems } = await judged(this.#env, this.#recorder, where)
     this.#stage.say(line)
     for (const text of problems) this.problem(text)

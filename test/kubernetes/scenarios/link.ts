@@ -1,7 +1,7 @@
 // Two secured releases. One grows from one node to three, copies the other through the chart's link pod, and is promoted.
 
 import assert from 'node:assert/strict'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
 import { chart } from '../../helm/charts.ts'
 import { imageStore } from '../kubelet/image-store.ts'
 import { Kubelet } from '../kubelet/kubelet.ts'
@@ -35,7 +35,7 @@ export const link: Scenario = {
     await install(plane, 'new', 'nodes=3,link.enabled=true,link.secret=source,link.topics={ord*}')
     await chronik('old-0', 'produce orders', 'during\n')
     await waitFor('the linked topic', 120_000, async () => {
-      return (await chronik('new-0', 'topic list')).includes('orders') || undefined
+      return (await chronik('new-0', 'topic list')).includes('orders'
     })
     const pods = ['get', 'pod', '-l', 'app.kubernetes.io/name=chronik-link']
     const address = await plane.kubectl([...pods, '-o', 'jsonpath={.items[0].status.podIP}'])

@@ -1,6 +1,6 @@
 // What an operator looks for when a node has lost its disk.
 
-import { waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
 import type { Installation } from './installation.ts'
 
 const limitMs = 240_000

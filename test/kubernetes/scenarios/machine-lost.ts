@@ -2,7 +2,7 @@
 // them, and the node runs again on a spare machine: with its volume where that can be had from there, on an empty disk where it was in
 // the machine.
 
-import { waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
 import type { Kubelet } from '../kubelet/kubelet.ts'
 import type { NodeObject } from '../plane/objects.ts'
 import type { Plane } from '../plane/plane.ts'
@@ -90,7 +90,7 @@ async function untilLost({ api }: Plane, machine: string): Promise<void> {
   await waitFor(`${machine} to count as lost`, limitMs, async () => {
     const { status } = await api.get<NodeObject>(`/api/v1/nodes/${machine}`)
     const ready = status?.conditions?.find(({ type }) => type === 'Ready')
-    return ready?.status !== 'True' || undefined
+    return ready?.status !== 'True'
   })
 }
 
@@ -98,6 +98,6 @@ async function untilReplaced(installation: Installation, { metadata }: Pod): Pro
   await waitFor(`another ${metadata.name}`, limitMs, async () => {
     const pods = await installation.pods()
     const same = pods.find((pod) => pod.metadata.name === metadata.name)
-    return (same !== undefined && same.metadata.uid !== metadata.uid) || undefined
+    return same !== undefined && same.metadata.uid !== metadata.uid
   })
 }

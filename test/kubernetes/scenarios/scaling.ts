@@ -1,8 +1,8 @@
 // The cluster grows and shrinks under load, by the steps in docs/operations/kubernetes.md. The pods that stay must not restart.
 
 import assert from 'node:assert/strict'
+import { waitFor } from '../../../harness/wait.ts'
 import type { ClusterStatus } from '../../../src/admin/cluster-status.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { release02Image, todaysImage } from './images.ts'
 import { type Installation, release, topic } from './installation.ts'
 import type { Shaking } from './shaking.ts'

@@ -1,7 +1,8 @@
 // Several nodes killed in the same moment, under load: so many that no majority is left, and all of them.
 
+import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { describe, nextAcknowledgement, type Bench } from '../bench.ts'
+import { nextAcknowledgement, type Bench } from '../bench.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { Driver } from '../../../src/chaos/clients/driver.ts'
 import { over } from '../../../src/chaos/processes/over.ts'
@@ -51,7 +52,7 @@ async function killMajority(bench: Bench, driver: Driver): Promise<void> {
   const goneMs = nowMs()
   await sleep(OUTAGE_MS)
   const wrong = driver.deliveries.find(({ sentMs, outcome }) => sentMs >= goneMs && outcome === 'ok')
-  if (wrong !== undefined) bench.problem(`acknowledged without a majority: ${describe(wrong)}`)
+  if (wrong !== undefined) bench.problem(`acknowledged without a majority: ${describeDelivery(wrong)}`)
   await startAgain(bench, driver, victims)
 }
 

@@ -2,7 +2,8 @@
 // majority runs, every record is acknowledged; without one, none is, and each fails clearly in time. In the end everything
 // acknowledged is there.
 
-import { describe, TOPIC, type Bench } from '../bench.ts'
+import { describeDelivery } from '../../../harness/load/judged.ts'
+import { TOPIC, type Bench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import { Direct } from '../../../src/chaos/clients/direct.ts'
@@ -89,13 +90,13 @@ function judge(bench: Bench, what: string, up: number, deliveries: readonly Deli
   else {
     const first = acknowledged[0]
     if (first !== undefined) {
-      bench.problem(`${what}: ${acknowledged.length} acknowledged without a majority, ${describe(first)}`)
+      bench.problem(`${what}: ${acknowledged.length} acknowledged without a majority, ${describeDelivery(first)}`)
     }
     const limitMs = clients[bench.client].failsWithinMs(TIMEOUT_MS) + LATE_MS_MAX
     const late = failed.find((delivery) => took(delivery) > limitMs)
-    if (late !== undefined) bench.problem(`${what}: failed late: ${describe(late)}`)
+    if (late !== undefined) bench.problem(`${what}: failed late: ${describeDelivery(late)}`)
     const silent = failed.find(({ text }) => text === '')
-    if (silent !== undefined) bench.problem(`${what}: failed without a reason: ${describe(silent)}`)
+    if (silent !== undefined) bench.problem(`${what}: failed without a reason: ${describeDelivery(silent)}`)
     const alike = (delivery: Delivery) => delivery.text.replaceAll(/\d+/g, '…')
     for (const list of Map.groupBy(failed, alike).values()) {
       bench.say(`${what}: ${list.length} × ${list[0]?.text}`)

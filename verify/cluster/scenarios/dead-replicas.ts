@@ -1,8 +1,9 @@
 // Partitions whose replicas are dead while the cluster lives: with one replica, and with three on five nodes. What can't be
 // written fails clearly in time, the rest goes on, and everything works again when the nodes return.
 
+import { describeDelivery } from '../../../harness/load/judged.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
-import { describe, type Bench } from '../bench.ts'
+import { type Bench } from '../bench.ts'
 import { clients } from '../../../harness/load/clients.ts'
 import type { Delivery } from '../../../src/chaos/clients/driver.ts'
 import { table } from '../../../harness/load/figures.ts'
@@ -83,12 +84,12 @@ function judge(
   const slowest = Math.max(0, ...failed.map(({ sentMs, settledMs = Infinity }) => settledMs - sentMs))
   if (works && !isHidden) bench.requireAcknowledged('with a majority of replicas', deliveries)
   if (!works && acknowledged[0] !== undefined) {
-    bench.problem(`acknowledged without a majority of replicas: ${describe(acknowledged[0])}`)
+    bench.problem(`acknowledged without a majority of replicas: ${describeDelivery(acknowledged[0])}`)
   }
   if (slowest > clients[bench.client].failsWithinMs(TIMEOUT_MS) + LATE_MS_MAX) {
     bench.problem(`a record failed only after ${slowest.toFixed(0)} ms`)
   }
   const silent = failed.find(({ text }) => text === '')
-  if (silent !== undefined) bench.problem(`failed without a reason: ${describe(silent)}`)
+  if (silent !== undefined) bench.problem(`failed without a reason: ${describeDelivery(silent)}`)
   return [acknowledged.length, failed.length, Math.round(slowest)]
 }

@@ -2,6 +2,7 @@
 // refused for a while comes again, in order: so nobody is told that its order is broken, which would have it take a new epoch and send
 // again what may be in the log already.
 
+import { waitFor } from '../../../harness/wait.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -111,14 +112,9 @@ async function fillDisks(bench: Bench, large: Producer, ids: readonly number[]):
 /** Until each of these nodes refuses to write. */
 async function untilFull({ cluster }: Bench, ids: readonly number[]): Promise<void> {
   const addresses = new Map([...cluster.http].filter(([id]) => ids.includes(id)))
-  const endMs = nowMs() + TIMEOUT_MS
-  for (;;) {
-    const samples = await scrape(addresses)
-    const full = samples.filter(({ values }) => values['chronik_storage_full'] === 1)
-    if (full.length === ids.length) return
-    if (nowMs() > endMs) throw new Error(`of the full nodes ${ids.join(', ')}, ${full.length} noticed`)
-    await sleep(ASK_EVERY_MS)
-  }
+  const areFull = async () =>
+    (await scrape(addresses)).filter(({ values }) => values['chronik_storage_full'] === 1).length === ids.length
+  await waitFor(`nodes ${ids.join(', ')} to notice their full disks`, TIMEOUT_MS, areFull, ASK_EVERY_MS)
 }
 
 /** Whoever takes a new id or epoch was told that its order is broken, or gave a batch up. */

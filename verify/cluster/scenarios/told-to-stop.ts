@@ -1,7 +1,8 @@
 // Nodes that leave only when the others can do without them (`chronik.stop.wait.ms`), stopped by somebody who knows nothing of the cluster
 // but `/readyz?in-sync`: one after the other, two at the same moment, and all.
 
-import { sleep, waitFor } from '../../../src/chaos/processes/process.ts'
+import { waitFor } from '../../../harness/wait.ts'
+import { sleep } from '../../../src/chaos/processes/process.ts'
 import { nowMs } from '../../../src/chaos/clients/load.ts'
 import type { Delivery, Driver } from '../../../src/chaos/clients/driver.ts'
 import { nextAcknowledgement, type Bench } from '../bench.ts'
@@ -68,7 +69,7 @@ async function inSync({ cluster }: Bench, id: number): Promise<void> {
   await waitFor(`${url} says yes`, BACK_MS_MAX, async () => {
     // Nobody answers before the node listens.
     const answer = await fetch(url, { signal: AbortSignal.timeout(BACK_MS_MAX) }).catch(() => undefined)
-    return answer?.status === 200 ? true : undefined
+    return answer?.status === 200
   })
 }
 

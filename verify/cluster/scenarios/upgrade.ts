@@ -4,8 +4,8 @@
 // already connected use transactions and the new groups.
 
 import path from 'node:path'
+import { waitFor } from '../../../harness/wait.ts'
 import { KNOWN_LEVELS } from '../../../src/base/format-level.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { releasedBuild, whyMissing } from '../../../harness/released/checkout.ts'
 import { FIRST_RELEASE, LATEST_RELEASE, type Release, RELEASE_0_2 } from '../../../harness/released/releases.ts'
 import type { Bench } from '../bench.ts'

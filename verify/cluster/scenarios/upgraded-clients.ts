@@ -4,8 +4,8 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import kafkajs from 'kafkajs'
+import { waitFor } from '../../../harness/wait.ts'
 import { Level } from '../../../src/base/format-level.ts'
-import { waitFor } from '../../../src/chaos/processes/process.ts'
 import { alterConfig } from '../../../src/client/admin/configs.ts'
 import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../src/client/cluster.ts'

@@ -1,0 +1,31 @@
+// Keeps foreign and compiled programs between runs.
+
+import { createHash } from 'node:crypto'
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import path from 'node:path'
+import { cachePath } from '../paths.ts'
+
+export const cacheDirectory = cachePath('compat')
+
+/** A path in the cache that changes with the contents of the source files. */
+export function builtFrom(what: string, sources: readonly string[]): string {
+  const hash = createHash('sha256')
+  for (const source of sources) hash.update(readFileSync(source))
+  return path.join(cacheDirectory, `${what}-${hash.digest('hex').slice(0, 12)}`)
+}
+
+/** Creates the file or directory `target` atomically, unless it exists, and returns it. `create` writes it to `staging`. */
+export async function createOnce(target: string, create: (staging: string) => Promise<unknown>): Promise<string> {
+  if (existsSync(target)) return target
+  mkdirSync(path.dirname(target), { recursive: true })
+  const staging = `${target}.${process.pid}`
+  try {
+    await create(staging)
+    renameSync(staging, target)
+  } catch (error) {
+    if (!existsSync(target)) throw error // otherwise another process was quicker
+  } finally {
+    rmSync(staging, { recursive: true, force: true })
+  }
+  return target
+}
