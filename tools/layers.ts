@@ -31,8 +31,14 @@ export function mayImport(room: string): readonly string[] {
   return narrower[room] ?? layers.slice(0, row).flat()
 }
 
-/** Folders beside `src` that import it; `console`, which runs in browsers, does not, but for what `tidy.ts` names. */
-export const outside: readonly string[] = ['verify', 'bench', 'test', 'tools']
+/** The folders beside the product, and which other folders each may import. What two of them need belongs in `harness`. */
+export const outside: Readonly<Record<string, readonly string[]>> = {
+  harness: ['src'],
+  bench: ['src', 'harness'],
+  test: ['src', 'console', 'harness'],
+  tools: ['src', 'harness'],
+  verify: ['src', 'harness'],
+}
 
 /** Where the real world is allowed: the adapters behind the ports, and what starts and breaks real processes. */
 export const openToWorld: readonly string[] = ['src/env/node', 'src/chaos']

@@ -22,7 +22,6 @@ const programs = {
   'chaos-bugs': 'verify/chaos/bugs/main.ts',
   compat: 'test/compat/run.ts',
   'complete-lock': 'tools/complete-lock.ts',
-  docs: 'tools/docs/generate.ts',
   failures: 'verify/cluster/run.ts',
   fuzz: 'verify/storage/fuzz.ts',
   image: 'test/image/run.ts',
@@ -44,6 +43,11 @@ const tasks = {
     return handOver(testArguments(args))
   },
   build: () => build({ say: true }),
+  docs: () =>
+    inOrder([
+      ['pages', ['tools/docs/generate.ts']],
+      ['tables', ['verify/doc-tables.ts']],
+    ]),
   lint: () => inOrder(readings),
   check: (args) => check(args),
 }

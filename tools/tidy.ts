@@ -3,7 +3,7 @@
 
 import { dirname, join, normalize } from 'node:path/posix'
 import { type Lock, missingFromLock } from './complete-lock.ts'
-import { mayImport, rooms } from './layers.ts'
+import { mayImport, outside, rooms } from './layers.ts'
 import { decisionIndex, moduleMap } from './tidy-design-docs.ts'
 import { docIndex, docLinks } from './tidy-docs.ts'
 
@@ -99,6 +99,22 @@ const layers: Rule = {
           return [{ rule: 'layers', path: file.path, line, detail: `${room} may not import ${other}` }]
         })
       }),
+}
+
+const folders: Rule = {
+  name: 'folders',
+  why: 'verify, test, tools and bench share code only through harness, which imports only src (tools/layers.ts)',
+  check: (files) =>
+    files.flatMap(({ path, text }) => {
+      const [own = ''] = path.split('/')
+      const allowed = outside[own]
+      if (allowed === undefined || !isCode(path)) return []
+      return importsOf(text).flatMap(({ specifier, line }) => {
+        const [other = ''] = normalize(join(dirname(path), specifier)).split('/')
+        if (!specifier.startsWith('.') || other === own || allowed.includes(other)) return []
+        return [{ rule: 'folders', path, line, detail: `${own} may not import ${other}` }]
+      })
+    }),
 }
 
 /** Without imports, and without the world: whoever types in a browser is understood as at a terminal. */
@@ -377,6 +393,7 @@ const completeLock: Rule = {
 
 export const rules: readonly Rule[] = [
   layers,
+  folders,
   browser,
   fileHead,
   fileLength,

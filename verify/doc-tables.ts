@@ -1,8 +1,9 @@
-// Tables inside pages that are written by hand otherwise. Each stands between two comments, `<!-- table: NAME -->` and `<!-- end -->`, and
-// comes from the code that knows it.
+// Writes the tables of scenarios, variants and violations into pages that are otherwise written by hand, as part of `npm run docs`.
+// Each table stands between two comments, `<!-- table: NAME -->` and `<!-- end -->`.
 
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { ROOT } from '../harness/paths.ts'
 import { anomalyMeanings } from '../src/chaos/report/anomaly-meanings.ts'
 import { scenarios } from './cluster/scenarios.ts'
 import { membershipVariants } from './model/membership/variants.ts'
@@ -44,13 +45,17 @@ const tables: Readonly<Record<string, () => string>> = {
 
 const place = /(<!-- table: ([a-z]+) -->\n).*?(<!-- end -->)/gs
 
-/** The page with its tables as the code has them. */
-export function withTables(path: string): { readonly path: string; readonly text: string } {
-  const page = readFileSync(join(import.meta.dirname, '..', path), 'utf8')
-  const text = page.replaceAll(place, (_, begin: string, name: string, end: string) => {
+export const PAGES = ['guides/chaos', 'internals/failures', 'internals/model', 'internals/simulation'].map((name) =>
+  join(ROOT, `docs/${name}.md`),
+)
+
+/** The page's text with its tables as the code has them. */
+export function withTables(page: string): string {
+  return page.replaceAll(place, (_, begin: string, name: string, end: string) => {
     const table = tables[name]
-    if (table === undefined) throw new Error(`${path} asks for a table "${name}", which nobody makes`)
+    if (table === undefined) throw new Error(`there is no table "${name}"`)
     return `${begin}\n${table()}\n\n${end}`
   })
-  return { path, text }
 }
+
+if (import.meta.main) for (const path of PAGES) writeFileSync(path, withTables(readFileSync(path, 'utf8')))

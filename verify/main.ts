@@ -12,13 +12,12 @@
 // is 0 only if no command failed. A command that this machine can't run is reported with the reason, and fails only in the sample.
 
 import path from 'node:path'
+import { ROOT } from '../harness/paths.ts'
 import { commandLine } from '../harness/command-line.ts'
 import { type Command, type Part, PARTS } from './parts.ts'
 import { ReportFile } from './runner/report-file.ts'
 import type { Result, Step } from './runner/report.ts'
 import { type Outcome, runCommand } from './runner/run-command.ts'
-
-const ROOT = path.resolve(import.meta.dirname, '..')
 
 const { values: options, positionals: names } = commandLine(import.meta.filename, {
   allowPositionals: true,

@@ -1,4 +1,4 @@
-// Writes the generated pages and tables of docs/, the dashboard, and what the Helm chart has from elsewhere, from the tables that the
+// Writes the generated pages of docs/, the dashboard, and what the Helm chart has from elsewhere, from the tables that the
 // program itself uses: `npm run docs`. A test checks that the committed files are what this would write.
 
 import { readFileSync, writeFileSync } from 'node:fs'
@@ -9,7 +9,6 @@ import { apiPage } from './api.ts'
 import { compatibilityPage } from './compatibility.ts'
 import { configurationPage } from './configuration.ts'
 import { metricsPage } from './metrics.ts'
-import { withTables } from '../../verify/doc-tables.ts'
 
 export interface GeneratedPage {
   /** Relative to the repository. */
@@ -26,10 +25,6 @@ export async function generatedPages(): Promise<readonly GeneratedPage[]> {
     { path: 'docs/reference/compatibility.md', text: compatibilityPage() },
     { path: 'docs/reference/configuration.md', text: configurationPage() },
     { path: 'docs/reference/metrics.md', text: await metricsPage() },
-    withTables('docs/guides/chaos.md'),
-    withTables('docs/internals/failures.md'),
-    withTables('docs/internals/model.md'),
-    withTables('docs/internals/simulation.md'),
     { path: 'ops/grafana/dashboard.json', text: dashboardText() },
     // Helm reads only what lies in the chart.
     { path: `${CHART}/files/dashboard.json`, text: dashboardText() },

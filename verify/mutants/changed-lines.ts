@@ -1,7 +1,7 @@
 // The source lines that a change touched, so that its mutants can be tried without the rest.
 
 import { execFileSync } from 'node:child_process'
-import { ROOT } from './read-mutants.ts'
+import { ROOT } from '../../harness/paths.ts'
 
 /** As `path:line` in the working tree. Untracked files are not included. */
 export function linesChangedSince(commit: string): ReadonlySet<string> {

@@ -1,11 +1,11 @@
-// What failed on each mutant: `killers-*.txt`, which the tool writes, and reads back to try that test first. Each line without
-// an indent is a test, or another way to fail; the mutants that it notices stand below it.
+// What failed on each mutant: `killers-*.txt`, which the tool writes, and reads back to try that first. Each line without
+// an indent is a test file, or another way to fail; the mutants that it kills stand below it.
 
 import type { Mutant } from './find-mutants.ts'
 
 /** What fails on a mutant. */
 export type Killer =
-  | { readonly kind: 'unit'; readonly file: string; readonly test: string }
+  | { readonly kind: 'unit'; readonly file: string }
   | { readonly kind: 'fuzz'; readonly seed: number }
   | { readonly kind: 'hang' | 'crash' | 'nobody' }
 
@@ -13,7 +13,6 @@ export type Killer =
 export type Killers = ReadonlyMap<string, Killer>
 
 const INDENT = '  '
-const UNIT = /^(.+\.test\.ts): (.+)$/
 const FUZZ = /^fuzz, seed (\d+)$/
 const OTHERS = { hang: 'the tests never end', crash: 'the tests can not even be run', nobody: 'nothing yet' } as const
 
@@ -33,15 +32,13 @@ function parseKiller(text: string): Killer | undefined {
   if (text === OTHERS.hang) return { kind: 'hang' }
   if (text === OTHERS.crash) return { kind: 'crash' }
   if (text === OTHERS.nobody) return { kind: 'nobody' }
-  const [, file, test] = UNIT.exec(text) ?? []
-  if (file === undefined || test === undefined) return undefined
-  return { kind: 'unit', file, test }
+  return text.endsWith('.test.ts') ? { kind: 'unit', file: text } : undefined
 }
 
 export function describeKiller(killer: Killer): string {
   switch (killer.kind) {
     case 'unit':
-      return `${killer.file}: ${killer.test}`
+      return killer.file
     case 'fuzz':
       return `fuzz, seed ${killer.seed}`
     default:

@@ -1,15 +1,15 @@
 // Proves that the tests would notice: takes a part of the source apart at every place where durability, recovery or agreement
 // is decided, found in the syntax tree so that none is forgotten, breaks one at a time in a copy, and runs that part's
-// tests on it, the test that killed it last time first. `targets.ts` says which parts, places and tests those are.
+// tests on it, the file that killed it last time first. `targets.ts` says which parts, places and tests those are.
 //
 //   node verify/mutants/main.ts [--target storage] [--seeds 400] [--jobs 2] [--only src/raft/] [--skip 40] [--new] [--write] [--list]
-//                               [--since COMMIT] [--sample N] [--sample-seed 1]
+//                               [--since COMMIT] [--sample N] [--sample-seed 1] [--prune]
 //
 // Prints one line per mutant. One that survives is a test that is missing, or changes nothing that can be seen: those
 // stand in `equivalent.ts` with the reason. `--write` puts what it found into the target's `killers-*.txt`; `--new` tries only
 // those of which that knows nothing; `--only` those whose path or key begins so. `--seeds` is for the fuzz.
 // `--since` selects the mutants that begin on a line that has changed since the commit. `--sample` tries only N of the selected
-// mutants, drawn by `--sample-seed`.
+// mutants, drawn by `--sample-seed`. `--prune` runs nothing, and drops the mutants that no longer exist from `killers-*.txt`.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -17,18 +17,19 @@ import { writeFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { ROOT } from '../../harness/paths.ts'
 import { commandLine } from '../../harness/command-line.ts'
 import { linesChangedSince } from './changed-lines.ts'
 import type { Mutant } from './find-mutants.ts'
 import { describeKiller, formatKillers, parseKillers, type Killer, type Killers } from './killers.ts'
-import { readMutants, ROOT } from './read-mutants.ts'
+import { readMutants } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { selectFiles } from './select-files.ts'
 import { TARGETS, type Stage, type Target } from './targets.ts'
 
 const TEST = /\.test\.ts$/
-/** In the output of the test runner: name and file of a test that failed. */
-const FAILED_TEST = /^not ok \d+ - (.*)\n[^]*?location: '.*\/([\w.-]+\.test\.ts):/m
+/** In the output of the test runner: the file of a test that failed. */
+const FAILED_TEST = /^not ok \d+ - .*\n[^]*?location: '.*\/([\w.-]+\.test\.ts):/m
 
 /** How much longer tests may take than they compute, where others use the machine too. */
 const WAITING_FACTOR = 10
@@ -109,16 +110,15 @@ async function findFailure(
     }
     if (!paths.some((path) => stage.files?.test(path) ?? true)) continue
     // Those beside the source first: they take no time, and mostly notice.
-    const beside = mutant && { file: basename(mutant.path).replace(/\.ts$/, '.test.ts') }
-    const failure =
-      (beside && (await runUnitTests(tree, stage, { only: beside }))) ?? (await runUnitTests(tree, stage, {}))
+    const beside = mutant && basename(mutant.path).replace(/\.ts$/, '.test.ts')
+    const failure = (beside && (await runUnitTests(tree, stage, beside))) ?? (await runUnitTests(tree, stage))
     if (failure !== undefined) return failure
   }
   return undefined
 }
 
 async function runAgain(tree: string, stage: Stage, known: Killer | undefined): Promise<Failure | undefined> {
-  if (stage.kind === 'unit') return known?.kind === 'unit' ? runUnitTests(tree, stage, { only: known }) : undefined
+  if (stage.kind === 'unit') return known?.kind === 'unit' ? runUnitTests(tree, stage, known.file) : undefined
   if (known?.kind !== 'fuzz') return undefined
   return runFuzz(tree, { from: known.seed, seeds: 1 }, stage.timeoutMs)
 }
@@ -139,34 +139,29 @@ async function runFuzz(
   return { killer: { kind: 'fuzz', seed: Number(seed) }, text: message }
 }
 
-/** The stage's tests, or only those of a file, or one of them, if it is of this stage. */
+/** The stage's tests, or only those of the file named `only`, if it is of this stage. */
 async function runUnitTests(
   tree: string,
   stage: Extract<Stage, { kind: 'unit' }>,
-  { only }: { readonly only?: { readonly file: string; readonly test?: string } },
+  only?: string,
 ): Promise<Failure | undefined> {
   const tests = selectFiles(tree, stage.tests).filter(
-    (path) => TEST.test(path) && (only === undefined || path.endsWith(`/${only.file}`)),
+    (path) => TEST.test(path) && (only === undefined || path.endsWith(`/${only}`)),
   )
   if (tests.length === 0) return undefined
-  const escaped = only?.test?.replaceAll(/[.*+?^${}()|[\]\\/]/g, '\\$&')
-  const pattern = escaped === undefined ? stage.named : `^${escaped}$`
   const args = [
     '--test',
     '--test-isolation=none',
     '--test-reporter=tap',
-    ...(pattern === undefined ? [] : [`--test-name-pattern=${pattern}`]),
+    ...(stage.named === undefined ? [] : [`--test-name-pattern=${stage.named}`]),
     ...tests,
   ]
   const { timeoutMs, environment } = stage
   const limits = { timeoutMs, enough: FAILED_TEST, environment }
   const { output, passed, ended } = await run(tree, args, limits)
   if (passed) return undefined
-  const [, name, file] = FAILED_TEST.exec(output) ?? []
-  if (name === undefined || file === undefined) {
-    return { killer: { kind: ended ? 'crash' : 'hang' }, text: '' }
-  }
-  return { killer: { kind: 'unit', file, test: name.replaceAll(/\\([\\#])/g, '$1') }, text: '' }
+  const file = FAILED_TEST.exec(output)?.[1]
+  return { killer: file === undefined ? { kind: ended ? 'crash' : 'hang' } : { kind: 'unit', file }, text: '' }
 }
 
 /**
@@ -223,6 +218,7 @@ async function main(): Promise<boolean> {
       skip: { type: 'string', default: '0' },
       new: { type: 'boolean', default: false },
       write: { type: 'boolean', default: false },
+      prune: { type: 'boolean', default: false },
     },
   })
   const target = TARGETS[values.target]
@@ -232,6 +228,10 @@ async function main(): Promise<boolean> {
   const known = parseKillers(await readFile(killersFile, 'utf8'))
   const effort = { target, seeds: Number(values.seeds), known }
   const all = await readMutants(target)
+  if (values.prune) {
+    writeFileSync(killersFile, formatKillers(all, known))
+    return true
+  }
   const isKilled = (key: string): boolean => known.has(key) && known.get(key)?.kind !== 'nobody'
   const changed = values.since === undefined ? undefined : linesChangedSince(values.since)
   const selected = all

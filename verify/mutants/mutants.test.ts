@@ -1,23 +1,74 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { describe, test } from 'node:test'
+import { test } from 'node:test'
+import { ROOT } from '../../harness/paths.ts'
 import { addedLines } from './changed-lines.ts'
 import { parseKillers } from './killers.ts'
-import { readMutants, ROOT } from './read-mutants.ts'
+import { readMutants } from './read-mutants.ts'
 import { sampleOf } from './sample.ts'
 import { selectFiles } from './select-files.ts'
 import { TARGETS } from './targets.ts'
 
-describe('mutants that no test can tell from the original', () => {
-  for (const [name, target] of Object.entries(TARGETS)) {
-    test(`are there, in ${name}`, async () => {
-      const keys = new Set((await readMutants(target)).map(({ key }) => key))
-      const gone = Object.keys(target.equivalent).filter((key) => !keys.has(key))
-      assert.deepEqual(gone, [], 'equivalent.ts names mutants that do not exist')
-    })
-  }
-})
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
+
+/** Fails with the names for which `exists` is false. */
+function assertAll(names: Iterable<string>, exists: (name: string) => boolean, message: string): void {
+  const stale = [...new Set(names)].filter((name) => !exists(name))
+  assert.equal(stale.length, 0, `${message}:\n${stale.join('\n')}`)
+}
+
+/** The literal words of a pattern, such as the names of files and folders. */
+const wordsOf = ({ source }: RegExp): string[] => source.replaceAll(/\\./g, ' ').match(/#?\w[\w-]+/g) ?? []
+
+for (const [name, target] of Object.entries(TARGETS)) {
+  const { sources, copies, rules, equivalent } = target
+  const stages = target.stages.filter((stage) => stage.kind === 'unit')
+  const tests = stages.flatMap((stage) => stage.tests)
+
+  test(`the target ${name} names only files that exist`, () => {
+    for (const selection of [...sources, ...tests]) {
+      const { folder, only } = selection
+      assert.notDeepEqual(selectFiles(ROOT, [selection]), [], `${only} selects nothing in ${folder}`)
+      const files = selectFiles(ROOT, [{ folder, only: /^/ }]).join()
+      assertAll(wordsOf(only), (word) => files.includes(word), `not in ${folder}`)
+    }
+    const paths = selectFiles(ROOT, sources)
+    const words = stages.flatMap(({ files }) => (files === undefined ? [] : wordsOf(files)))
+    assertAll(words, (word) => paths.join().includes(word), 'not among the sources')
+    assertAll(paths, (path) => stages.some(({ files }) => files?.test(path) ?? true), 'no stage tests')
+    assertAll(paths, (path) => copies.some((folder) => path.startsWith(`${folder}/`)), 'would be mutated in place')
+    assertAll(copies, (folder) => existsSync(join(ROOT, folder)), 'no such folder')
+    for (const { named, tests: selected } of stages) {
+      if (named !== undefined)
+        assertAll(
+          selectFiles(ROOT, selected).filter((path) => path.endsWith('.test.ts')),
+          (path) => read(path).includes(named),
+          `no test "${named}" in`,
+        )
+    }
+  })
+
+  test(`the rules, equivalent mutants and killers of ${name} name only what exists`, async () => {
+    const mutants = await readMutants(target)
+    const keys = new Set(mutants.map(({ key }) => key))
+    const all = [...keys].join('\n')
+    assertAll(rules.calls, (call) => all.includes(` no ${call}: `), 'never called')
+    assertAll(rules.ordered, (method) => all.includes(`/${method} `), 'no such function')
+    assertAll(
+      wordsOf(rules.comparisons),
+      (word) => new RegExp(word, rules.comparisons.flags).test(all),
+      'never compared',
+    )
+    assertAll(Object.keys(equivalent), (key) => keys.has(key), 'equivalent.ts names mutants that do not exist')
+    const killers = parseKillers(read(`verify/mutants/killers-${name}.txt`))
+    const remedy = `npm run mutants -- --target ${name} --prune, then --new --write`
+    assertAll(killers.keys(), (key) => keys.has(key), `these mutants no longer exist (${remedy})`)
+    const files = selectFiles(ROOT, tests).map((path) => basename(path))
+    const named = [...killers.values()].flatMap((one) => (one.kind === 'unit' ? one.file : []))
+    assertAll(named, (file) => files.includes(file), 'killers that no stage runs')
+  })
+}
 
 test('a diff selects the lines that it adds or replaces, and none for a deletion', () => {
   const first = ['--- a.ts', '+++ a.ts', '@@ -3 +3 @@ class A {', '-x', '+y', '@@ -9 +8,0 @@', '-z']
@@ -25,19 +76,6 @@ test('a diff selects the lines that it adds or replaces, and none for a deletion
   const lines = addedLines([...first, ...second].join('\n'))
   assert.deepEqual([...lines], ['a.ts:3', 'b.ts:1', 'b.ts:2'])
 })
-
-for (const [name, { stages }] of Object.entries(TARGETS)) {
-  test(`the killers of ${name} name only test files that its stages run`, () => {
-    const tests = stages.flatMap((stage) => (stage.kind === 'unit' ? stage.tests : []))
-    const files = selectFiles(ROOT, tests).map((path) => basename(path))
-    const text = readFileSync(join(import.meta.dirname, `killers-${name}.txt`), 'utf8')
-    const named = [...parseKillers(text).values()].flatMap((one) => (one.kind === 'unit' ? one.file : []))
-    assert.deepEqual(
-      [...new Set(named)].filter((file) => !files.includes(file)),
-      [],
-    )
-  })
-}
 
 test('a sample depends on its seed, and one more mutant replaces at most one of it', () => {
   const mutants = Array.from({ length: 500 }, (_, i) => ({ key: `mutant ${i}` }))

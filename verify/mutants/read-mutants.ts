@@ -2,11 +2,10 @@
 
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { ROOT } from '../../harness/paths.ts'
 import { findMutants, type Mutant } from './find-mutants.ts'
 import { selectFiles } from './select-files.ts'
 import type { Target } from './targets.ts'
-
-export const ROOT = join(import.meta.dirname, '..', '..')
 
 export async function readMutants({ sources, rules }: Target): Promise<Mutant[]> {
   const paths = selectFiles(ROOT, sources).filter((path) => !path.endsWith('.test.ts'))

@@ -24,7 +24,7 @@ export type Stage =
   | {
       readonly kind: 'unit'
       readonly tests: readonly Selection[]
-      /** Of the tests, only those; all if it is left out. */
+      /** Only the tests whose title contains this; all if it is left out. */
       readonly named?: string
       readonly environment?: Readonly<Record<string, string>>
       /** Only for mutants of files with such paths; all if it is left out. */
@@ -203,7 +203,7 @@ const RAFT: Target = {
     {
       kind: 'unit',
       tests: [{ folder: 'src/raft', only: /^random/ }],
-      named: '\\d+ random schedules',
+      named: 'random schedules',
       environment: { RAFT_SEEDS: '12' },
       files: /^src\/raft\//,
       timeoutMs: 60_000,

@@ -2,18 +2,18 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { suites } from '../../test/compat/suites.ts'
-import { scenarios as kubernetesScenarios } from '../../test/kubernetes/scenarios.ts'
-import { scenarios as failureScenarios } from '../cluster/scenarios.ts'
+import { ROOT } from '../../harness/paths.ts'
+import { runOk } from '../../src/chaos/processes/process.ts'
 import { PARTS } from '../parts.ts'
 
-const TASKS = { compat: suites, failures: failureScenarios, kubernetes: kubernetesScenarios }
+const RUNNERS = { compat: 'test/compat', failures: 'verify/cluster', kubernetes: 'test/kubernetes' }
 
-for (const [task, known] of Object.entries(TASKS)) {
-  test(`the full run names everything that "npm run ${task}" has, once`, () => {
+for (const [task, folder] of Object.entries(RUNNERS)) {
+  test(`the full run names everything that "npm run ${task}" lists, once`, async () => {
+    const { stdout } = await runOk(process.execPath, [`${ROOT}/${folder}/run.ts`, '--list'], { timeoutMs: 240_000 })
     const named = PARTS.flatMap(({ full }) => full)
       .filter((command) => command[2] === task)
       .flatMap((command) => command.slice(3).filter((word) => word !== '--scenario'))
-    assert.deepEqual(named.toSorted(), known.map(({ name }) => name).toSorted())
+    assert.deepEqual(named.toSorted(), stdout.toString().match(/^\S+/gm)?.toSorted())
   })
 }

@@ -1,0 +1,24 @@
+// Planted bugs name scenarios, the simulator's bugs, and the product's methods. A stale name must fail here, not in a long run.
+
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { runOk } from '../../../src/chaos/processes/process.ts'
+import { scenarios } from '../../../src/chaos/scenarios.ts'
+import { BUGS } from '../../sim/world/bug.ts'
+import { plantedBugs } from './planted.ts'
+
+test('every bug names a chaos scenario, or a bug of the simulator', () => {
+  for (const { name, scenario } of plantedBugs) {
+    assert.ok(
+      (scenario === undefined ? BUGS : scenarios).some((known) => known.name === (scenario ?? name)),
+      name,
+    )
+  }
+})
+
+test('every bug can be planted', async () => {
+  // In another process, because these bugs can't be removed again.
+  const planted = JSON.stringify(import.meta.resolve('./planted.ts'))
+  const program = `for (const { plant } of (await import(${planted})).plantedBugs) await plant?.('no-data')`
+  await runOk(process.execPath, ['--input-type=module', '--eval', program], { timeoutMs: 240_000 })
+})
