@@ -32,6 +32,7 @@ const programs: Partial<Record<ClientName, string>> = {
 
 const SHARED_MS_MAX = 60_000
 const READ_MS_MAX = 60_000
+const DISCONNECTS_KEPT = 10
 
 export class Group {
   readonly errors: ToldError[] = []
@@ -44,6 +45,8 @@ export class Group {
   /** By member. */
   readonly #has = new Map<string, readonly string[]>()
   readonly #givenMs: number[] = []
+  /** The latest ones of each member, to explain a stall. */
+  readonly #disconnects = new Map<string, readonly string[]>()
 
   constructor(env: ClientEnv, recorder: Recorder, options: GroupOptions) {
     this.#options = options
@@ -71,7 +74,10 @@ export class Group {
 
   /** Waits until the group has committed all that there is, and has its members leave; the history then says that it read everything. */
   async finish(): Promise<void> {
-    const positions = await this.#watch.reached(READ_MS_MAX)
+    const positions = await this.#watch.reached(READ_MS_MAX).catch((cause: unknown) => {
+      const disconnects = [...this.#disconnects.values()].flat()
+      throw new Error([`at ${new Date().toISOString()}: ${String(cause)}`, ...disconnects].join('\n'), { cause })
+    })
     const { group } = this.#options
     const commit = { kind: 'commit', group, retried: false, outcome: 'ok', positions } as const
     this.#recorder.note(group, commit)
@@ -110,6 +116,9 @@ export class Group {
       this.#given(name, rest)
     } else if (word === 'failed') {
       this.errors.push({ atMs: nowMs(), text: rest.join(' ') })
+    } else if (word === 'disconnected') {
+      const all = [...(this.#disconnects.get(name) ?? []), `${new Date().toISOString()} ${name} ${line}`]
+      this.#disconnects.set(name, all.slice(-DISCONNECTS_KEPT))
     } else this.#members.get(name)?.overhear(`${line}\n`)
   }
 

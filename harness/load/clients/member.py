@@ -25,8 +25,7 @@ def listen():
 
 
 def failed(error):
-    if error.code() not in AWAY:
-        say("failed", "client", error)
+    say("disconnected" if error.code() in AWAY else "failed", "client", error)
 
 
 def share(_, partitions):

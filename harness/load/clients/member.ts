@@ -3,7 +3,8 @@
 // Arguments: BOOTSTRAP TOPIC GROUP NAME. It reads from the start, and commits what it was given five times a second.
 // Standard input: its end has the member leave the group and end.
 // Standard output: `share P …`, its partitions, whenever they were shared out; `given P OFFSET TOKEN OFFSET TOKEN …` for what one
-// poll brought of a partition, TOKEN being the first line of the value; `failed TEXT` for every error that the client's user is told.
+// poll brought of a partition, TOKEN being the first line of the value; `failed TEXT` for every error that the client's user is told;
+// `disconnected TEXT` for a lost connection, which is no error of the cluster.
 
 import { Cluster } from '../../../src/client/cluster.ts'
 import { GroupConsumer } from '../../../src/client/consumer/group-consumer.ts'

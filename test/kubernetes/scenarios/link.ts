@@ -34,9 +34,7 @@ export const link: Scenario = {
     await createSourceSecret(plane)
     await install(plane, 'new', 'nodes=3,link.enabled=true,link.secret=source,link.topics={ord*}')
     await chronik('old-0', 'produce orders', 'during\n')
-    await waitFor('the linked topic', 120_000, async () => {
-      return (await chronik('new-0', 'topic list')).includes('orders'
-    })
+    await waitFor('the linked topic', 120_000, async () => (await chronik('new-0', 'topic list')).includes('orders'))
     const pods = ['get', 'pod', '-l', 'app.kubernetes.io/name=chronik-link']
     const address = await plane.kubectl([...pods, '-o', 'jsonpath={.items[0].status.podIP}'])
     assert.match(await (await fetch(`http://${address}:9100/metrics`)).text(), /^chronik_link_/m)
@@ -52,6 +50,13 @@ export const link: Scenario = {
 async function install(plane: Plane, release: string, values: string): Promise<void> {
   const common = `image.repository=${repository},image.tag=${todaysTag},resources.requests.cpu=100m`
   await plane.helm(['upgrade', '--install', release, chart, '--set', `${common},${values}`, '--wait'])
+  // Helm waits for the pods, but kube-proxy routes the Service to them a moment later.
+  let failure: unknown
+  const listTopics = () =>
+    plane
+      .kubectl(['exec', `${release}-0`, '--', 'chronik', 'topic', 'list'])
+      .catch((error: unknown) => void (failure = error))
+  await waitFor(() => `the Service ${release}: ${String(failure)}`, 60_000, listTopics, 500)
 }
 
 async function createSourceSecret(plane: Plane): Promise<void> {
