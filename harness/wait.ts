@@ -1,6 +1,7 @@
 // Waits for a condition in real time.
 
-import { sleep } from '../src/chaos/processes/process.ts'
+import { realTime } from '../src/chaos/processes/process.ts'
+import { poll } from '../src/env/retry.ts'
 
 export type Probe<T> = () => Promise<T | false | undefined> | T | false | undefined
 
@@ -14,12 +15,8 @@ export async function waitFor<T>(
   probe: Probe<T>,
   pollMs = 50,
 ): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs
-  for (;;) {
-    const result = await probe()
-    if (result !== undefined && result !== false) return result
-    if (performance.now() > deadlineMs)
-      throw new Error(`waited ${timeoutMs} ms for: ${typeof what === 'string' ? what : what()}`)
-    await sleep(pollMs)
-  }
+  const holds = (result: T | false | undefined): result is T => result !== undefined && result !== false
+  const result = await poll<T | false | undefined>(realTime, { delay: pollMs, timeoutMs, until: holds }, () => probe())
+  if (holds(result)) return result
+  throw new Error(`waited ${timeoutMs} ms for: ${typeof what === 'string' ? what : what()}`)
 }

@@ -3,7 +3,6 @@
 
 import { createInterface } from 'node:readline'
 import { Program, userEnvironment } from '../../harness/program.ts'
-import { ended } from '../../src/chaos/processes/process.ts'
 
 export type Codec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 export const codecs: readonly Codec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']

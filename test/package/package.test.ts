@@ -18,6 +18,8 @@ import { join } from 'node:path'
 import { after, before, describe, type TestContext, test } from 'node:test'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import type { ChaosReport } from '../../src/chaos/report-data.ts'
+import { Program, killAll, userEnvironment } from '../../harness/program.ts'
+import { ROOT } from '../../harness/paths.ts'
 import { freePorts } from '../../src/env/node/testing/free-ports.ts'
 
 const UNPACKED_BYTES_MAX = 8 * 1024 * 1024
@@ -284,8 +286,6 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Chronik } from 'chronik'
-import { Program, killAll, userEnvironment } from '../../harness/program.ts'
-import { ROOT } from '../../harness/paths.ts'
 
 const dataDir = mkdtempSync(join(tmpdir(), 'chronik-embedded-'))
 const node = await Chronik.start({

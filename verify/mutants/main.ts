@@ -110,8 +110,8 @@ async function findFailure(
     }
     if (!paths.some((path) => stage.files?.test(path) ?? true)) continue
     // Those beside the source first: they take no time, and mostly notice.
-    const beside = mutant && basename(mutant.path).replace(/\.ts$/, '.test.ts')
-    const failure = (beside && (await runUnitTests(tree, stage, beside))) ?? (await runUnitTests(tree, stage))
+    const beside = mutant && (await runUnitTests(tree, stage, basename(mutant.path).replace(/\.ts$/, '.test.ts')))
+    const failure = beside ?? (await runUnitTests(tree, stage))
     if (failure !== undefined) return failure
   }
   return undefined

@@ -1,13 +1,22 @@
 // Compares our descriptors with protoc's, for text that we parse and for text that we print.
 
+import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { fromBinary } from '@bufbuild/protobuf'
-import { type FileDescriptorProto, FieldDescriptorProto_Type, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { cacheDirectory } from '../../../harness/install/cache.ts'
+import { createFileRegistry, fromBinary, toBinary, toJson } from '@bufbuild/protobuf'
+import {
+  type FileDescriptorProto,
+  FieldDescriptorProto_Type,
+  FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
+  MethodOptionsSchema,
+} from '@bufbuild/protobuf/wkt'
 import { runOk } from '../../../src/chaos/processes/process.ts'
+import { builtInProtoFile } from '../../../src/schemas/protobuf/built-ins.ts'
 import { protoScopes } from '../../../src/schemas/protobuf/file.ts'
+import { protobufFormat } from '../../../src/schemas/protobuf/format.ts'
 import { SAMPLE_PROTOS } from '../../../src/schemas/testing/sample-protos.ts'
+import { cacheDirectory } from '../../../harness/install/cache.ts'
 
 const PACKAGES = ['grpcio-tools==1.86.0', 'googleapis-common-protos==1.76.0']
 
