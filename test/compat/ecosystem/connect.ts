@@ -1,6 +1,6 @@
 // Kafka Connect in distributed mode: a worker's configuration, and its REST API.
 
-import { Program } from '../../../harness/program.ts'
+import type { Program } from '../../../harness/program.ts'
 import { check } from '../clients/host.ts'
 
 export const CONNECT_MAIN = 'org.apache.kafka.connect.cli.ConnectDistributed'

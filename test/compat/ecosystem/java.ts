@@ -2,7 +2,7 @@
 
 import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
-import { Program, userEnvironment } from '../../../harness/program.ts'
+import { type Program, userEnvironment } from '../../../harness/program.ts'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import type { Context } from '../suite.ts'
 import { jarsOf, type Library } from '../../../harness/install/java-libraries.ts'

@@ -4,7 +4,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
-import { Program } from '../../../harness/program.ts'
+import type { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { CHRONIK } from '../../../harness/paths.ts'
 import { ClusterProcesses, PORTS } from '../../../src/chaos/processes/nodes.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import kafkajs from 'kafkajs'
-import { Program } from '../../../harness/program.ts'
+import type { Program } from '../../../harness/program.ts'
 import { waitFor } from '../../../harness/wait.ts'
 import { sleep } from '../../../src/chaos/processes/process.ts'
 import { dump, finish, ISOLATION_LEVELS, type Migration, produce } from './migration.ts'

@@ -3,7 +3,7 @@
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { Program } from '../../../harness/program.ts'
+import type { Program } from '../../../harness/program.ts'
 import { equal } from '../clients/host.ts'
 import { CONNECT_MAIN, createConnector, untilHealthy, workerProperties } from '../ecosystem/connect.ts'
 import { connectPipeline, flinkPipeline, springPipeline, streamsPipeline } from '../ecosystem/pipelines.ts'

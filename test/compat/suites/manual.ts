@@ -3,7 +3,7 @@
 
 import { mkdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { Program } from '../../../harness/program.ts'
+import type { Program } from '../../../harness/program.ts'
 import { run } from '../../../src/chaos/processes/process.ts'
 import { commandLines } from '../../../harness/docs/manual-commands.ts'
 import { check } from '../clients/host.ts'
