@@ -73,12 +73,12 @@ export const PARTS: readonly Part[] = [
       task('sim', '--regressions --seeds 500'),
       task('sim', '--mode short --from 501 --seeds 2000'),
       task('sim', '--mode short --bugs'),
-      ['node', 'verify/sim/finds-bugs.ts'],
+      task('sim', '--mode short --bugs --recorded --seeds 10'),
       ['node', 'verify/sim/released-determinism.ts'],
     ],
     sample: [
       task('sim', '--regressions --seeds 500 --minutes 0.9'),
-      ['node', 'verify/sim/finds-bugs.ts'],
+      task('sim', '--mode short --bugs --recorded --seeds 10'),
       ['node', 'verify/sim/released-determinism.ts'],
     ],
   },
@@ -88,7 +88,7 @@ export const PARTS: readonly Part[] = [
     full: [task('sim', '--mode operators --seeds 1000'), task('sim', '--mode operators --bugs')],
     sample: [
       task('sim', '--mode operators --seeds 100 --minutes 0.4'),
-      ['node', 'verify/sim/features/operators/finds-bugs.ts'],
+      task('sim', '--mode operators --bugs --recorded --nodes 1'),
     ],
   },
   {
@@ -117,7 +117,7 @@ export const PARTS: readonly Part[] = [
   {
     name: 'registry',
     what: 'the schema registry and schema id validation under failovers and compaction in the simulation',
-    full: [task('sim', '--mode registry --seeds 1000'), ['node', 'verify/sim/features/registry/finds-bugs.ts']],
+    full: [task('sim', '--mode registry --seeds 1000'), task('sim', '--mode registry --bugs --recorded')],
     sample: [task('sim', '--mode registry --seeds 100 --minutes 0.2')],
   },
   {
@@ -125,7 +125,7 @@ export const PARTS: readonly Part[] = [
     what: 'joins, removals, reassignments and the balancer under faults in the simulation; elections among 24 nodes',
     full: [
       task('sim', '--mode membership --seeds 1000'),
-      ['node', 'verify/sim/features/membership/finds-bugs.ts'],
+      task('sim', '--mode membership --bugs --recorded'),
       ['node', 'verify/sim/features/membership/elections.ts'],
     ],
     sample: [task('sim', '--mode membership --seeds 100 --minutes 0.4')],
@@ -134,16 +134,23 @@ export const PARTS: readonly Part[] = [
     name: 'shards',
     what: 'machines with several shards, in the simulation and as real processes',
     full: [
-      ['node', 'verify/sim/features/shards/feature.ts', '--seeds', '100', '--finds-bugs'],
+      task('sim', '--mode shards --seeds 100'),
+      task('sim', '--mode shards --bugs --recorded'),
       ['node', '--test', 'verify/shards/processes.ts'],
     ],
-    sample: [['node', 'verify/sim/features/shards/feature.ts', '--seeds', '1']],
+    sample: [task('sim', '--mode shards --seed 1')],
   },
   {
     name: 'link',
     what: 'a cluster link, its promotion and its failover under kills in the simulation; the part `clients` links real Kafkas',
     full: [task('sim', '--mode link --seeds 500'), task('sim', '--mode link --bugs --nodes 1'), LINK_CASES],
     sample: [task('sim', '--mode link --seeds 100 --minutes 0.2'), LINK_CASES],
+  },
+  {
+    name: 'combined',
+    what: 'transactions, queues, replica moves, tiered storage, the registry and a link in one simulated cluster',
+    full: [task('sim', '--mode combined --seeds 300'), task('sim', '--mode combined --bugs')],
+    sample: [task('sim', '--mode combined --seeds 100 --minutes 0.3')],
   },
   {
     name: 'slow-network',

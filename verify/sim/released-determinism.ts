@@ -17,6 +17,6 @@ for (const { version } of RELEASES) {
     const second = await runSeed(options)
     assert.deepEqual(first.problems, [])
     assert.equal(first.traceHash, second.traceHash)
-    assert.ok(first.builds?.includes('released'))
+    assert.ok(first.story.some((line) => /builds: .*released/.test(line)))
   })
 }

@@ -19,8 +19,9 @@ test('a seed decides everything', async () => {
   assert.deepEqual([...first.problems, ...fewer.problems], [])
   assert.equal(first.traceHash, second.traceHash)
   assert.notEqual(first.traceHash, fewer.traceHash)
-  assert.deepEqual(fewer.faults, first.faults.slice(1), 'the other faults are as they were')
-  assert.ok(first.faults.length > 1 && first.acknowledged > 50 && first.starts > 1)
+  const faultsOf = ({ story }: typeof first) => story.filter((line) => line.startsWith('fault: '))
+  assert.deepEqual(faultsOf(fewer), faultsOf(first).slice(1), 'the other faults are as they were')
+  assert.ok(first.faults > 1 && first.acknowledged > 50 && first.starts > 1)
 })
 
 test('plans: some without faults, every fault in some, one node, three and five', () => {
@@ -44,7 +45,7 @@ test('plans: a third of the clusters have two builds, which changes nothing else
   for (let i = 0; i < 300; i++) {
     const two = planOf(i, 'two')
     const faults = two.faults.filter(({ name }) => !upgrades.includes(name))
-    const one = { ...two, builds: undefined, release: undefined, upgradeDelayMs: undefined, faults }
+    const one = { ...two, builds: undefined, release: undefined, upgrade: undefined, upgradeDelayMs: undefined, faults }
     assert.deepEqual(one, planOf(i, 'one'))
     assert.ok(two.faults.length > faults.length)
     if (planOf(i).builds !== undefined) drawn += 1

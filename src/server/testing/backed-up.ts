@@ -18,6 +18,7 @@ import { batchesIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
 import { readRange } from '../../backup/open-backup.ts'
 import { sleepFor } from '../../env/retry.ts'
+import type { Chronik } from '../chronik.ts'
 import type { SimCluster } from './sim-cluster.ts'
 
 interface Acknowledged {
@@ -123,7 +124,10 @@ export class BackedUp {
 }
 
 /** What the HTTP API of the first node that knows a controller would answer. */
-export function metadataSourceOf(cluster: SimCluster): MetadataSource {
+export function metadataSourceOf(cluster: {
+  readonly up: readonly number[]
+  node(id: number): Pick<Chronik, 'admin'>
+}): MetadataSource {
   const read: MetadataSource['read'] = ({ after, secrets }) => {
     for (const id of cluster.up) {
       const copied = cluster.node(id).admin.metadataCopy({ secrets })

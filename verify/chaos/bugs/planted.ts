@@ -3,7 +3,7 @@
 
 import { ProducerTracker } from '../../../src/partition/producers/producer-tracker.ts'
 import { SequenceValidator } from '../../../src/partition/producers/sequence-validator.ts'
-import { BUGS } from '../../sim/world/bug.ts'
+import { REPLICATION_BUGS } from '../../sim/features/replication/bugs/all.ts'
 import { Prng } from '../../../src/env/sim/prng.ts'
 import { replace, replaceGetter } from '../../sim/world/replace.ts'
 import { loseTail } from './lost-tail.ts'
@@ -59,7 +59,7 @@ export const plantedBugs: readonly PlantedBug[] = [
 ]
 
 function asInSimulator(name: string): void {
-  const bug = BUGS.find((known) => known.name === name)
+  const bug = REPLICATION_BUGS.find((known) => known.name === name)
   if (bug?.plant === undefined) throw new Error(`the simulator plants no ${name}`)
   bug.plant(new Prng(name))
 }

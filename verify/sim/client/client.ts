@@ -2,7 +2,7 @@
 // every attempt and share no logic with the code under test.
 
 import { isTransient, RequestError } from '../../../src/client/client-error.ts'
-import { Cluster, type RequestLane } from '../../../src/client/cluster.ts'
+import type { Cluster, RequestLane } from '../../../src/client/cluster.ts'
 import type { Env } from '../../../src/env/env.ts'
 import { sleepFor } from '../../../src/env/retry.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
@@ -11,7 +11,7 @@ import { errorName, type ErrorName, isRetriable } from '../../../src/protocol/er
 import type { Api } from '../../../src/protocol/message.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { NODE_PORT, nodeHost } from '../cluster/node.ts'
-import type { WorkloadWorld } from '../world/world.ts'
+import type { World } from '../world/world.ts'
 
 export interface Place {
   readonly topic: string
@@ -51,7 +51,7 @@ const UNSENT = { outcome: 'UNSENT', isRetriable: true } as const
 const UNANSWERED = { outcome: 'UNANSWERED', isRetriable: true } as const
 
 export class Client {
-  readonly world: WorkloadWorld
+  readonly world: World
   readonly name: string
   readonly host: SimHost
   readonly env: Env
@@ -60,14 +60,13 @@ export class Client {
   /** Node ids, by target. */
   readonly #routes = new Map<string, number>()
 
-  constructor(world: WorkloadWorld, name: string) {
+  constructor(world: World, name: string) {
     this.world = world
     this.name = name
     this.host = world.simulation.host(name)
     this.env = this.host.boot()
     this.chance = world.simulation.chance.split(`client ${name}`)
-    this.cluster = new Cluster(this.env, {
-      bootstrap: world.rig.machines.map(({ id }) => addressOf(id)),
+    this.cluster = world.cluster.client(this.env, {
       clientId: name,
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       connectTimeoutMs: 200,
@@ -148,7 +147,7 @@ export class Client {
     }
     // Any error is retried: a cluster that is still being upgraded refuses transactions here.
     const { outcome, response } = await this.call(findCoordinator, {
-      to: this.chance.pick(this.world.rig.nodes).id,
+      to: this.chance.pick(this.world.cluster.nodes).id,
       version: 3,
       body: 'group' in target ? { key: target.group } : { key: target.transactionalId, keyType: 1 },
       errorOf: ({ errorCode }) => errorCode,
@@ -165,7 +164,7 @@ export class Client {
       const connection = await this.cluster.connectionTo(addressOf(nodeId), lane)
       // A node of the released build.
       if (connection.versionOf(api, version) !== version) return UNSENT
-      this.world.requests += 1
+      this.world.operations += 1
       if (moment !== undefined) this.world.reach(moment, nodeId)
       const response = await connection.request(api, () => body, { versionMax: version, timeoutMs })
       const code = errorOf(response)

@@ -36,6 +36,12 @@ export type Isolation = 'committed' | 'uncommitted'
 
 const textOf = (bytes: Uint8Array | null): string => Buffer.from(bytes ?? []).toString('latin1')
 
+/** A zero byte and a schema id. */
+export const SCHEMA_PREFIX_BYTES = 5
+
+const tokenOf = (value: Uint8Array | null): string =>
+  textOf(value?.[0] === 0 ? value.subarray(SCHEMA_PREFIX_BYTES) : value).split('\n', 1)[0]!
+
 export function parseBatches(bytes: Uint8Array): Batch[] {
   return Array.from(header.batchesIn(bytes), (at): Batch => {
     const records = [...recordsOf(bytes, at)]
@@ -48,7 +54,7 @@ export function parseBatches(bytes: Uint8Array): Batch[] {
     }
     if (!header.isControlAt(bytes, at)) {
       const entries = records.map(({ offset, key, value }) => {
-        return { offset, key: textOf(key), token: textOf(value).split('\n', 1)[0]! }
+        return { offset, key: textOf(key), token: tokenOf(value) }
       })
       return { ...batch, entries }
     }

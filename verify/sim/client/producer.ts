@@ -9,6 +9,7 @@ import { produce } from '../../../src/protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
 import { BatchBuilder } from '../../../src/records/build.ts'
 import { type Call, type Client, nameOf, type Outcome, type Place, type Reply } from './client.ts'
+import { SCHEMA_PREFIX_BYTES } from './fetch.ts'
 
 export interface Write {
   readonly key: string
@@ -214,10 +215,12 @@ function expectRefusal(api: string, outcome: Outcome): void {
 }
 
 /** The values are padded, so that segments fill within a seed. */
-export function builderOf({ chance, env }: Client, writes: readonly Write[]): BatchBuilder {
+export function builderOf({ chance, env, world }: Client, writes: readonly Write[]): BatchBuilder {
+  const prefix = Buffer.alloc(world.schemaId === undefined ? 0 : SCHEMA_PREFIX_BYTES)
+  if (world.schemaId !== undefined) prefix.writeInt32BE(world.schemaId, 1)
   const builder = new BatchBuilder()
   for (const { key, token } of writes) {
-    const value = Buffer.from(`${token}\n`.padEnd(chance.pick([20, 200, 500]), '.'))
+    const value = Buffer.concat([prefix, Buffer.from(`${token}\n`.padEnd(chance.pick([20, 200, 500]), '.'))])
     builder.append({ key: Buffer.from(key), value, timestampMs: Math.floor(env.clock.nowMs()) })
   }
   return builder

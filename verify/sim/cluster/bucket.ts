@@ -4,7 +4,7 @@
 import type { BrokerConfigs } from '../../../src/base/config/broker-configs.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import { SIM_S3_CONFIGS } from '../../../src/objects/testing/sim-s3.ts'
-import type { TieringBounds } from '../../../src/tiering/tier-pace.ts'
+import type { TieringBounds, TierPace } from '../../../src/tiering/tier-pace.ts'
 
 export interface TieringPlan {
   readonly bounds: TieringBounds
@@ -14,6 +14,17 @@ export interface TieringPlan {
 }
 
 const KIB = 1024
+
+/** Slower than the paces that `planTiering` draws, for seeds whose cost would otherwise be mostly requests to the store. */
+export const TIER_PACE: TierPace = {
+  lookMs: 500,
+  restMs: 1_000,
+  outageMs: 1_000,
+  deletionMs: 2_000,
+  startMs: 1_000,
+  cleanMs: 1_000,
+  orphansMs: 4_000,
+}
 
 export function planTiering(chance: Prng): TieringPlan {
   const listedSegments = chance.between(2, 12)

@@ -13,8 +13,8 @@ export type BuildCount = 'one' | 'two' | ReleasedVersion
 
 /** What the simulation asks of a node, whichever build it runs. */
 export type RunningNode = Pick<Chronik, 'admin' | 'losses' | 'stop'> &
-  /** Version 0.1.0 does not have it. */
-  Partial<Pick<Chronik, 'leave'>>
+  /** Not every release has these. */
+  Partial<Pick<Chronik, 'leave' | 'registry' | 'tiers'>>
 export interface Product {
   start(options: ChronikOptions): Promise<RunningNode>
 }

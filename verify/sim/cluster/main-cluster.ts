@@ -1,76 +1,112 @@
-// The nodes of one simulated cluster, with the checks that watch them from inside and the means to inject faults.
+// The cluster that the features of a seed share, with the invariants that watch its nodes from inside and the injector of its faults.
 
-import type { Simulation } from '../../../src/env/sim/simulation.ts'
-import { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
-import type { Products } from './builds.ts'
-import { Departures } from '../invariants/controlled-shutdown.ts'
-import { Faults, type FaultTargets } from '../faults/injector.ts'
-import type { Invariants } from '../invariants/raft.ts'
-import { type EnvWrap, SimNode } from './node.ts'
-import type { Plan } from './plan.ts'
-import type { Problem } from '../world/problems.ts'
+import assert from 'node:assert/strict'
+import { Cluster } from '../../../src/client/cluster.ts'
+import type { Env } from '../../../src/env/env.ts'
+import type { SimHost } from '../../../src/env/sim/sim-host.ts'
+import { FaultInjector } from '../faults/injector.ts'
+import { ShutdownWatch } from '../invariants/controlled-shutdown.ts'
+import { DowngradeWatch } from '../invariants/downgrade.ts'
 import { TierWatch } from '../invariants/tiered-storage.ts'
-import { WayBack } from '../invariants/downgrade.ts'
+import { watchUnknownFrames } from '../invariants/unknown-frames.ts'
+import type { Problem } from '../world/problems.ts'
+import type { World } from '../world/world.ts'
+import type { Products, RunningNode } from './builds.ts'
+import type { ClusterHandle } from './handle.ts'
+import { type EnvWrap, NODE_PORT, SimNode } from './node.ts'
 
-export interface RigOptions extends Pick<FaultTargets, 'clients' | 'crashClient'> {
-  readonly simulation: Simulation
-  readonly plan: Plan
-  readonly products: Products
-  readonly wrap: EnvWrap
-  readonly invariants: Invariants
-  readonly report: (problem: Problem) => void
-}
+type ClientOptions = Omit<ConstructorParameters<typeof Cluster>[1], 'bootstrap'>
 
-export interface Rig {
-  /** The nodes that are in service now. The founders start with `watch()`. */
-  readonly nodes: readonly SimNode[]
+export class MainCluster implements ClusterHandle {
   /** Also spares and retired nodes. The index is the node id minus 1. */
   readonly machines: readonly SimNode[]
-  readonly faults: Faults
+  readonly faults: FaultInjector
   readonly tiers: TierWatch | undefined
-  readonly wayBack: WayBack
-  /** Ids of the nodes that lead something. */
-  readonly leaders: () => number[]
-}
+  readonly downgrades: DowngradeWatch
+  /** These stand between each node and its ports, the first one innermost. */
+  readonly wraps: EnvWrap[] = []
+  readonly #world: World
 
-export function buildRig({ clients, crashClient, ...options }: RigOptions): Rig {
-  const { simulation, plan, invariants, report } = options
-  const wayBack = new WayBack(simulation, () => machines, plan.release?.level ?? Infinity)
-  const store = plan.tiering && new SimS3(simulation)
-  const tiers = store && new TierWatch(store, invariants, report)
-  const departures = new Departures({
-    nodes: plan.nodes,
-    waitMs: plan.stopWaitMs,
-    report,
-    nowMs: () => simulation.nowMs,
-  })
-  const machines: readonly SimNode[] = Array.from(
-    { length: plan.nodes + (plan.spares ?? 0) },
-    (_, i) => new SimNode({ id: i + 1, ...options, wayBack, tiers, departures }),
-  )
-  const leaders = (): number[] => invariants.leaders((id, start) => machines[id - 1]?.runs(start) === true)
-  const inService = (): SimNode[] => machines.filter(({ service }) => service === 'in')
-  const faults = new Faults(
-    {
-      simulation,
-      store,
-      clients,
-      crashClient,
-      leaders,
-      get nodes() {
-        return inService()
+  constructor(world: World, products: Products) {
+    const { simulation, plan, invariants } = world
+    const report = (problem: Problem): void => world.report(problem)
+    const store = plan.tiering && world.store
+    this.#world = world
+    this.downgrades = new DowngradeWatch(simulation, () => this.machines, plan.release?.level ?? Infinity)
+    this.tiers = store && new TierWatch(store, invariants, report)
+    const shutdowns = new ShutdownWatch({
+      nodes: plan.nodes,
+      waitMs: plan.stopWaitMs,
+      report,
+      nowMs: () => world.nowMs,
+    })
+    const wrap: EnvWrap = (env, id) =>
+      watchUnknownFrames(
+        this.wraps.reduce((inner, one) => one(inner, id), env),
+        (text) => report({ name: 'node-failed', where: `node ${id}`, text }),
+      )
+    const { tiers, downgrades } = this
+    const options = { simulation, plan, products, wrap, invariants, tiers, downgrades, shutdowns, report }
+    const length = plan.nodes + (plan.spares ?? 0)
+    this.machines = Array.from({ length }, (_, i) => new SimNode({ ...options, id: i + 1 }))
+    const inService = (): readonly SimNode[] => this.nodes
+    this.faults = new FaultInjector(
+      {
+        simulation,
+        store,
+        clients: () => [...world.exposed.keys()],
+        crashClient: (name) => world.crash(name),
+        leaders: this.leaders,
+        get nodes() {
+          return inService()
+        },
       },
-    },
-    simulation.chance.split('faults'),
-  )
-  return {
-    machines,
-    faults,
-    tiers,
-    wayBack,
-    leaders,
-    get nodes() {
-      return inService()
-    },
+      simulation.chance.split('faults'),
+    )
+  }
+
+  /** The nodes that are in service now. */
+  get nodes(): readonly SimNode[] {
+    return this.machines.filter(({ service }) => service === 'in')
+  }
+
+  /** Without a node that was wiped, which the cluster refuses. */
+  get ids(): readonly number[] {
+    return this.nodes.filter(({ wiped }) => !wiped).map(({ id }) => id)
+  }
+
+  get up(): readonly number[] {
+    return this.nodes.filter(({ isUp }) => isUp).map(({ id }) => id)
+  }
+
+  get isServing(): boolean {
+    return this.nodes.every(({ isUp, wiped }) => isUp || wiped)
+  }
+
+  /** Whether the process of this start of the node still runs. */
+  readonly isAlive = (id: number, start: number): boolean => this.machines[id - 1]?.runs(start) === true
+
+  /** The ids of the nodes that lead something. */
+  readonly leaders = (): number[] => this.#world.invariants.leaders(this.isAlive)
+
+  host(id: number): SimHost {
+    return this.machines[id - 1]!.host
+  }
+
+  node(id: number): RunningNode {
+    const { running } = this.machines[id - 1]!
+    assert.ok(running !== undefined, `node ${id} does not run`)
+    return running
+  }
+
+  client(env: Env, options: ClientOptions): Cluster {
+    const bootstrap = this.machines.map(({ host }) => ({ host: host.name, port: NODE_PORT }))
+    return new Cluster(env, { bootstrap, ...options })
+  }
+
+  crash(id: number, how: 'kill' | 'cut', downMs: number): void {
+    const node = this.machines[id - 1]!
+    if (how === 'cut') node.powerCut(downMs)
+    else node.kill(downMs)
   }
 }

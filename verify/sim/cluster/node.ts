@@ -16,13 +16,13 @@ import type { ChronikOptions } from '../../../src/server/options.ts'
 import { FIRST_RELEASE } from '../../../harness/released/releases.ts'
 import type { Build, Product, Products, RunningNode } from './builds.ts'
 import { bucketConfig } from './bucket.ts'
-import type { Departures } from '../invariants/controlled-shutdown.ts'
+import type { ShutdownWatch } from '../invariants/controlled-shutdown.ts'
 import type { Invariants } from '../invariants/raft.ts'
 import { damageSimJournal, identityOn } from '../faults/journal-damage.ts'
-import type { Plan } from './plan.ts'
+import { hasFeatures, type Plan } from './plan.ts'
 import { textOf, type Problem } from '../world/problems.ts'
 import type { TierWatch } from '../invariants/tiered-storage.ts'
-import type { WayBack } from '../invariants/downgrade.ts'
+import type { DowngradeWatch } from '../invariants/downgrade.ts'
 
 export const NODE_PORT = 9092
 const RAFT_PORT = 9192
@@ -53,11 +53,11 @@ export interface SimNodeOptions {
   readonly simulation: Simulation
   readonly plan: Plan
   readonly products: Products
-  readonly wayBack: WayBack
+  readonly downgrades: DowngradeWatch
   readonly wrap: EnvWrap
   readonly invariants: Invariants
   readonly tiers: TierWatch | undefined
-  readonly departures: Departures
+  readonly shutdowns: ShutdownWatch
   readonly report: (problem: Problem) => void
 }
 
@@ -67,12 +67,12 @@ export class SimNode {
   readonly #simulation: Simulation
   readonly #plan: Plan
   readonly #products: Products
-  readonly #wayBack: WayBack
+  readonly #downgrades: DowngradeWatch
   readonly #wrap: EnvWrap
   readonly #report: (problem: Problem) => void
   readonly #invariants: Invariants
   readonly #tiers: TierWatch | undefined
-  readonly #departures: Departures
+  readonly #shutdowns: ShutdownWatch
   #chronik: RunningNode | undefined
   #restartAtMs: number | undefined = 0
   /** While there is one, the disk may make the node fail by itself. */
@@ -113,11 +113,11 @@ export class SimNode {
     this.#simulation = simulation
     this.#plan = plan
     this.#products = options.products
-    this.#wayBack = options.wayBack
+    this.#downgrades = options.downgrades
     this.#wrap = options.wrap
     this.#invariants = options.invariants
     this.#tiers = options.tiers
-    this.#departures = options.departures
+    this.#shutdowns = options.shutdowns
     this.#report = options.report
     this.host = simulation.host(nodeHost(id))
     this.host.faults.syncSlowness = plan.syncSlowness[id - 1] ?? 1
@@ -125,6 +125,11 @@ export class SimNode {
 
   get isUp(): boolean {
     return this.#chronik !== undefined && this.host.alive && !this.host.paused
+  }
+
+  /** Undefined until it serves. */
+  get running(): RunningNode | undefined {
+    return this.#chronik
   }
 
   get runsRelease(): boolean {
@@ -149,7 +154,7 @@ export class SimNode {
   /** Starts it, and watches from then on that it runs. */
   watch(): void {
     if (this.service === 'retired') return
-    this.#wayBack.isOpen()
+    this.#downgrades.isOpen()
     this.#noteFatals()
     if (!this.host.alive) {
       this.#chronik = undefined
@@ -176,7 +181,7 @@ export class SimNode {
     if (this.host.alive || this.service !== 'in') return
     this.#restartAtMs = undefined
     this.#chronik = undefined
-    this.#departures.ended(this.id)
+    this.#shutdowns.ended(this.id)
     this.starts += 1
     const product = this.#product()
     if (this.#plan.moves && this.starts > 1) this.#move()
@@ -228,7 +233,7 @@ export class SimNode {
   }
 
   #product(): Product {
-    if (this.build === 'released' && !this.#wayBack.isOpen()) this.build = 'today'
+    if (this.build === 'released' && !this.#downgrades.isOpen()) this.build = 'today'
     this.#begun = this.build
     this.#begunMs = this.#simulation.nowMs
     const product = this.#products[this.build]
@@ -268,7 +273,8 @@ export class SimNode {
       ...(isRecent ? recent : {}),
       ...(isRecent && tiering !== undefined ? bucketConfig(tiering) : {}),
       ...(knowsDelay ? { 'chronik.upgrade.delay.ms': String(upgradeDelayMs) } : {}),
-      ...this.#plan.configs?.[this.#begun],
+      ...this.#plan.commonConfigs,
+      ...(this.#begun === 'today' || hasFeatures(this.#plan.release) ? this.#plan.configs : {}),
     }
   }
 
@@ -346,11 +352,11 @@ export class SimNode {
     const { starts } = this
     this.#chronik = undefined
     if (this.#plan.stopWaitMs > 0 && chronik.leave !== undefined) {
-      this.#departures.told(this.id)
+      this.#shutdowns.told(this.id)
       await chronik.leave()
       const { nodes } = chronik.admin.view()
       const up = nodes.filter((node) => node.up && node.nodeId !== this.id)
-      this.#departures.goes(
+      this.#shutdowns.goes(
         this.id,
         up.map(({ nodeId }) => nodeId),
       )
@@ -388,7 +394,7 @@ export class SimNode {
 
   #failed(text: string): void {
     const problem: Problem = { name: 'node-failed', where: this.host.name, text }
-    if (this.#begun === 'released' && this.#wayBack.isRefused(problem, this.#begunMs)) return
+    if (this.#begun === 'released' && this.#downgrades.isRefused(problem, this.#begunMs)) return
     this.#report(problem)
   }
 }

@@ -2,6 +2,7 @@
 // others as they were.
 
 import type { Encryption } from '../../../src/peers/transport/encryption.ts'
+import { Level } from '../../../src/base/format-level.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
 import type { Codec } from '../../../src/records/codecs.ts'
 import { CODECS } from '../../../src/records/codecs.ts'
@@ -66,6 +67,8 @@ export interface Wanted {
 export interface Conditions {
   /** The faults are drawn from these, and there are some. */
   readonly faults?: readonly SomeFaultName[]
+  /** Faults are aimed at these moments, instead of the features' own. */
+  readonly moments?: readonly string[]
   /** These, in the place of what the seed draws. */
   readonly damages?: readonly DamageFaultName[]
   /** Whom these strike. */
@@ -91,6 +94,17 @@ export interface PlannedFault {
   readonly atMs: number
 }
 
+/** A fault that waits, from `atMs` on, for a client to reach `moment`, and then strikes the node that the client is talking to. */
+export interface AimedFault {
+  readonly index: number
+  /** `drain` moves the node's leaderships away in good order. */
+  readonly name: SomeFaultName | 'drain'
+  readonly atMs: number
+  readonly moment: string
+  /** From the moment to the strike. A replicated write takes about 2 ms. */
+  readonly lagMs: number
+}
+
 export interface ProducerPlan {
   readonly acks: 'all' | 1 | 0
   readonly idempotent: boolean
@@ -114,6 +128,10 @@ export interface Plan {
   readonly builds: readonly Build[] | undefined
   /** Which release the other build is. */
   readonly release: Release | undefined
+  /** When all nodes are upgraded. A release that lacks the features under test can't stay in the cluster during the faults. */
+  readonly upgrade: 'before faults' | 'after faults' | undefined
+  /** Whether the latest feature level is required right after the faults. Otherwise a feature requires it when it has finished. */
+  readonly needsLatestLevel: boolean
   /** How long after the last upgrade the cluster begins to write what the released build can't read; -1: it never does. */
   readonly upgradeDelayMs: number | undefined
   /** For how long a node that is told to stop waits until the others can do without it. */
@@ -130,6 +148,9 @@ export interface Plan {
   /** How long faults and clients work against each other. */
   readonly durationMs: number
   readonly faults: readonly PlannedFault[]
+  readonly aimed: readonly AimedFault[]
+  /** The share of requests that are held back and arrive after their sender has given up. */
+  readonly delayedShare: number
   /** The only node that may lose data for good; every topic has replicas on others then. */
   readonly victim: number | undefined
   /** How many times as long the clients' pauses are while faults strike. */
@@ -155,8 +176,10 @@ export interface Plan {
    * damaged: the last one could not be healed.
    */
   readonly lastLoss: boolean
-  /** More broker configs, for the nodes of each build. */
-  readonly configs?: Readonly<Record<Build, Readonly<Record<string, string>>>>
+  /** Broker configs that version 0.2.0 has too. */
+  readonly commonConfigs: Readonly<Record<string, string>>
+  /** The features' broker configs, for the builds that have those features (`hasFeatures`). */
+  readonly configs: Readonly<Record<string, string>>
 }
 
 /**
@@ -204,6 +227,8 @@ export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditio
     nodes,
     builds,
     release: builds && (findRelease(wanted.builds ?? '') ?? chance.split('release').pick(RELEASES)),
+    upgrade: builds && 'after faults',
+    needsLatestLevel: false,
     upgradeDelayMs: builds && (conditions.upgradeDelayMs ?? drawnDelayMs),
     stopWaitMs,
     encryption: chance.split('encryption').pick(['accepted', 'preferred', 'changing']),
@@ -211,6 +236,10 @@ export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditio
     syncSlowness: planDisks(chance.split('disks'), nodes, conditions.syncSlowness),
     durationMs,
     faults,
+    aimed: [],
+    delayedShare: 0,
+    commonConfigs: {},
+    configs: {},
     victim: damages.length === 0 ? undefined : (conditions.victim ?? drawn),
     leisure: full ? chance.split('leisure').pick(LEISURE) : 1,
     producers: producers.map((one, i) => ({
@@ -234,6 +263,15 @@ export function makePlan(chance: Prng, mode: Mode, wanted: Wanted = {}, conditio
     lastStop: chance.chance(0.3),
     lastLoss: nodes > 1 && damages.length === 0 && (conditions.lastLoss ?? chance.split('loss').chance(0.1)),
   }
+}
+
+export function withConfigs(plan: Plan, configs: Plan['configs']): Plan {
+  return { ...plan, configs: { ...plan.configs, ...configs } }
+}
+
+/** Whether the release has transactions, the newer groups and membership changes, so that its nodes can serve those features. */
+export function hasFeatures(release: Release | undefined): boolean {
+  return release !== undefined && release.level >= Level.MEMBERSHIP
 }
 
 const durationMsOf = (full: boolean): number => (full ? 30_000 : 5_000)

@@ -30,7 +30,7 @@ export interface FaultTargets {
 
 export type Strike = (targets: FaultTargets, chance: Prng) => void
 
-export class Faults {
+export class FaultInjector {
   readonly #targets: Omit<FaultTargets, 'node' | 'later'>
   readonly #chance: Prng
   #healed = false
@@ -134,7 +134,7 @@ const STRIKES: Readonly<Record<SomeFaultName, Strike>> = {
   ...STOP_STRIKES,
 }
 
-const isDamage = (name: SomeFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_STRIKES, name)
+export const isDamage = (name: SomeFaultName): name is DamageFaultName => Object.hasOwn(DAMAGE_STRIKES, name)
 
 /** The page cache survives the kill, and then it doesn't: at once, or in the middle of the recovery. */
 function killThenCut({ node }: FaultTargets, chance: Prng): void {

@@ -8,7 +8,7 @@ import type { Build } from '../cluster/builds.ts'
 import { shuffled } from './cluster-faults.ts'
 import type { FaultTargets, Strike } from './injector.ts'
 import type { SimNode } from '../cluster/node.ts'
-import type { World } from '../features/replication/workload.ts'
+import type { World } from '../world/world.ts'
 
 /** Only where a seed's nodes are of two builds. */
 export const BUILD_FAULTS = [
@@ -41,11 +41,6 @@ const RISEN_MS_MAX = 10_000
 /** Whoever was asked may have died. */
 const ANSWER_MS_MAX = 1_000
 
-interface Upgraded {
-  readonly world: Pick<World, 'simulation' | 'plan' | 'report'>
-  readonly nodes: readonly SimNode[]
-}
-
 type Operated = Pick<FaultTargets, 'simulation' | 'nodes' | 'leaders' | 'later'>
 
 /** One that has the other build, if there is any. */
@@ -61,20 +56,22 @@ function change({ nodes, node }: FaultTargets, chance: Prng, build: Build): void
 }
 
 /** After the healing: whatever a node of either build has left on its disk, it goes on with as today's. */
-export async function upgradeAll(operated: Omit<Operated, 'later'>): Promise<void> {
-  const { simulation } = operated
-  const nodes = operated.nodes.filter(({ build }) => build !== 'today')
+export async function upgradeAll(world: World): Promise<void> {
+  const { simulation, cluster } = world
+  const nodes = cluster.nodes.filter(({ build }) => build !== 'today')
   const later = (delayMs: number, run: () => void): void => simulation.after(delayMs, run)
   const chance = simulation.chance.split('last upgrade')
-  await simulation.settle(changeInTurn({ ...operated, nodes, later }, chance, 'today'))
+  await simulation.settle(changeInTurn({ simulation, nodes, leaders: cluster.leaders, later }, chance, 'today'))
+  if (world.plan.needsLatestLevel) world.count('upgraded clusters')
 }
 
 /**
  * Once all nodes have run today's build for a while, the cluster writes its latest formats: by itself, or since an operator has it do
  * so. Not where a node has lost its disk: it may come back as anything.
  */
-export async function requireLatestLevel({ world, nodes }: Upgraded): Promise<void> {
+export async function requireLatestLevel(world: World): Promise<void> {
   const { simulation, plan } = world
+  const { nodes } = world.cluster
   const { upgradeDelayMs = -1 } = plan
   if (nodes.some(({ wiped }) => wiped)) return
   const later = (delayMs: number, run: () => void): void => simulation.after(delayMs, run)

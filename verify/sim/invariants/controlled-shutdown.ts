@@ -2,7 +2,7 @@
 
 import type { Problem } from '../world/problems.ts'
 
-export interface DeparturesOptions {
+export interface ShutdownWatchOptions {
   readonly nodes: number
   /** For how long a node that is told to stop may go on; 0: it goes at once. */
   readonly waitMs: number
@@ -10,15 +10,15 @@ export interface DeparturesOptions {
   readonly report: (problem: Problem) => void
 }
 
-export class Departures {
+export class ShutdownWatch {
   readonly waitMs: number
-  readonly #options: DeparturesOptions
+  readonly #options: ShutdownWatchOptions
   /** When each was told, by the ids of nodes that have not been started anew since. */
   readonly #told = new Map<number, number>()
   /** Those that found that they may go. */
   readonly #gone = new Set<number>()
 
-  constructor(options: DeparturesOptions) {
+  constructor(options: ShutdownWatchOptions) {
     this.waitMs = options.waitMs
     this.#options = options
   }

@@ -9,7 +9,7 @@ const REFUSAL = /needs a newer Chronik|written by a later version of Chronik|has
 /** So long the others may take to notice that another build runs on a node now. */
 const NOTICED_MS_MAX = 3_000
 
-export class WayBack {
+export class DowngradeWatch {
   readonly #simulation: Simulation
   readonly #nodes: () => readonly SimNode[]
   /** The highest feature level that the released build supports. */

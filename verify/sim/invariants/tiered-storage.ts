@@ -13,9 +13,7 @@ import { decodeManifest, decodePage } from '../../../src/tiering/manifest-codec.
 import type { Manifest, TieredSegment } from '../../../src/tiering/manifest.ts'
 import { isManifest, tieredPartitionOf } from '../../../src/tiering/object-names.ts'
 import type { Invariants } from './raft.ts'
-import type { SimNode } from '../cluster/node.ts'
 import type { Problem } from '../world/problems.ts'
-import type { World } from '../features/replication/workload.ts'
 
 interface InForce {
   readonly state: TierState
@@ -27,6 +25,8 @@ interface InForce {
 type Alive = (node: number, start: number) => boolean
 
 export class TierWatch {
+  /** Other clusters or a backup use the bucket too, so objects outside this cluster's folder are not its orphans. */
+  isShared = false
   readonly #store: SimS3
   readonly #invariants: Invariants
   readonly #report: (problem: Problem) => void
@@ -137,7 +137,12 @@ export class TierWatch {
     return next < segment.to ? `ends at ${next}` : undefined
   }
 
+  #isForeign(key: string): boolean {
+    return this.isShared && !key.startsWith(`${this.#image?.clusterId}/`)
+  }
+
   #onDeleted(key: string): void {
+    if (this.#isForeign(key)) return
     const name = key.slice((this.#image?.clusterId.length ?? 0) + 1)
     const [, topicId = '', partition = ''] = name.split('/')
     const log = asLogId(`${topicId}-${partition}`)
@@ -150,7 +155,9 @@ export class TierWatch {
   check(alive: Alive): void {
     const image = this.#image
     if (image === undefined) return
-    for (const { id, logStart, replicas } of this.#invariants.replicas(alive)) {
+    for (const { id, logStart: seenStart, replicas } of this.#invariants.replicas(alive)) {
+      // A log start moves in the store some time after the Raft step that the invariants saw.
+      const logStart = Math.max(seenStart, ...replicas.map(({ group }) => group.stored.logStart))
       for (const { node, group } of replicas) {
         const { localStart } = group.stored
         // Replicas of the released build have none, and let go of nothing.
@@ -169,12 +176,13 @@ export class TierWatch {
   }
 
   /** Objects that nothing leads to, or not for long; an empty bucket has none. */
-  *left(): Iterable<string> {
+  *orphans(): Iterable<string> {
     const image = this.#image
     if (image === undefined) return
     for (const log of image.tiers.keys()) if (!this.#exists(log)) yield `the metadata knows ${log}`
     const ledTo = new Set([...this.#inForce.values()].flatMap(({ objects }) => [...objects]))
     for (const key of this.#store.server.objects.keys()) {
+      if (this.#isForeign(key)) continue
       const name = key.slice(image.clusterId.length + 1)
       if (name.startsWith(LEASE_FOLDER) || name.startsWith(PROBE_FOLDER)) continue
       const [, topicId = '', partition = ''] = name.split('/')
@@ -192,42 +200,5 @@ export class TierWatch {
 
   #fails(log: LogId, { manifest }: TierState, text: string): void {
     this.#report({ name: 'bucket-incomplete', where: log, text: `${manifest}: ${text}` })
-  }
-}
-
-const LOOK_MS = 250
-/** Virtual time in which an object that nothing leads to must be gone, once nobody writes. */
-const TIDY_MS_MAX = 40_000
-/** Where a log start has passed very many segments, they go a few at a time. */
-const TIDYING_MS_MAX = 600_000
-
-/** For as long as clients work. */
-export function watchTiers(world: World, nodes: readonly SimNode[], tiers: TierWatch | undefined): void {
-  if (tiers === undefined) return
-  const look = (): void => {
-    if (world.phase === 'over') return
-    tiers.check((node, start) => nodes[node - 1]?.runs(start) === true)
-    world.simulation.after(LOOK_MS, look)
-  }
-  look()
-}
-
-/** Old leaders, deleted topics and failed uploads leave nothing. */
-export async function requireTidy(world: World, tiers: TierWatch): Promise<void> {
-  const { simulation } = world
-  let leftSinceMs = new Map<string, number>()
-  let nextMs = 0
-  const isStuck = (sinceMs: number): boolean => simulation.nowMs - sinceMs >= TIDY_MS_MAX
-  const until = (): boolean => {
-    if (simulation.nowMs < nextMs) return false
-    nextMs = simulation.nowMs + LOOK_MS
-    const { nowMs } = simulation
-    leftSinceMs = new Map([...tiers.left()].map((name) => [name, leftSinceMs.get(name) ?? nowMs]))
-    return leftSinceMs.size === 0 || [...leftSinceMs.values()].some(isStuck)
-  }
-  await simulation.run({ until, untilMs: simulation.nowMs + TIDYING_MS_MAX })
-  for (const [name, sinceMs] of leftSinceMs) {
-    const text = `${name} is there ${Math.round(simulation.nowMs - sinceMs)} ms after nothing led to it, and nobody writes`
-    world.report({ name: 'bucket-untidy', where: 'the bucket', text })
   }
 }

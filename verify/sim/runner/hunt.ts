@@ -1,62 +1,42 @@
-// Plants each known error in turn and counts the seeds until something finds it.
+// Plants each bug in turn, and counts the seeds until something finds it.
 
 import type { Bug } from '../world/bug.ts'
 import { Pool } from './pool.ts'
-import type { SeedMode } from './summary.ts'
+import type { Task } from './summary.ts'
 
-export interface Hunted {
-  readonly bug: string
-  readonly what: string
-  /** Seeds run until the first that found it; undefined: none did. */
-  readonly seeds: number | undefined
-  /** The names of what was found. */
-  readonly by: readonly string[]
+export interface Hunt {
+  readonly bug: Bug
+  /** The first seed to try. */
+  readonly task: Task
+  /** Only a finding whose `name: where: text` matches counts. */
+  readonly finding?: RegExp | undefined
 }
 
-export interface HuntOptions {
-  /** For the bugs that name no mode of their own; undefined: short. */
-  readonly mode: SeedMode | undefined
-  readonly nodes: number | undefined
-  readonly from: number
-  /** For each bug. */
-  readonly seedsMax: number
-  readonly jobs: number
-}
-
-/** Each bug until something finds it; says of each as it is done. */
+/** Prints the result of each hunt as it ends. Resolves to whether every bug was found within `seedsMax` seeds. */
 export async function hunt(
-  bugs: readonly Bug[],
-  { mode, nodes, from, seedsMax, jobs }: HuntOptions,
-): Promise<Hunted[]> {
+  hunts: readonly Hunt[],
+  { seedsMax, jobs }: { seedsMax: number; jobs: number },
+): Promise<boolean> {
   const pool = new Pool(jobs)
   const found = await Promise.all(
-    bugs.map(({ name, what, nodes: needed, mode: own }) =>
-      pool.slot(async (): Promise<Hunted> => {
-        for (let seeds = 1; seeds <= seedsMax; seeds++) {
-          const seed = from + seeds - 1
-          const { problems } = await pool.run({
-            seed,
-            mode: own ?? mode ?? 'short',
-            nodes: nodes ?? needed,
-            builds: undefined,
-            bug: name,
-          })
-          const by = new Set(problems.map((problem) => problem.name))
-          // The simulator also crashes if a planted bug names a method that is gone. No invariant has found anything then.
-          by.delete('broken')
-          if (by.size > 0) return said({ bug: name, what, seeds, by: [...by] })
-        }
-        return said({ bug: name, what, seeds: undefined, by: [] })
-      }),
-    ),
+    hunts.map(async (one) => {
+      const result = await pool.slot(() => find(pool, one, seedsMax))
+      process.stdout.write(`${one.bug.name.padEnd(28)} ${result ?? 'NOT FOUND'}\n${' '.repeat(29)}(${one.bug.what})\n`)
+      return result !== undefined
+    }),
   )
   pool.close()
-  return found
+  return found.every(Boolean)
 }
 
-function said(hunted: Hunted): Hunted {
-  const { bug, what, seeds, by } = hunted
-  const result = seeds === undefined ? 'NOT FOUND' : `seeds ${seeds}: ${by.join(', ')}`
-  process.stdout.write(`${bug.padEnd(28)} ${result}\n${' '.repeat(29)}(${what})\n`)
-  return hunted
+async function find(pool: Pool, { bug, task, finding }: Hunt, seedsMax: number): Promise<string | undefined> {
+  for (let seeds = 1; seeds <= seedsMax; seeds++) {
+    const { problems } = await pool.run({ ...task, seed: task.seed + seeds - 1, bug: bug.name })
+    const names = problems
+      // A crash of the simulator is no finding of an invariant.
+      .filter(({ name, where, text }) => name !== 'broken' && (finding?.test(`${name}: ${where}: ${text}`) ?? true))
+      .map(({ name }) => name)
+    if (names.length > 0) return `seeds ${seeds}: ${[...new Set(names)].join(', ')}`
+  }
+  return undefined
 }

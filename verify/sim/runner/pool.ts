@@ -2,19 +2,8 @@
 
 import { fork, type ChildProcess, type StdioOptions } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import type { BuildCount } from '../cluster/builds.ts'
-import { patience } from './watchdog.ts'
-import type { SeedMode, Summary } from './summary.ts'
-
-export type { Summary } from './summary.ts'
-
-export interface Task {
-  readonly seed: number
-  readonly mode: SeedMode
-  readonly nodes: number | undefined
-  readonly builds: BuildCount | undefined
-  readonly bug: string | undefined
-}
+import { startWatchdog } from './watchdog.ts'
+import type { Summary, Task } from './summary.ts'
 
 const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url))
 const STDIO: StdioOptions = ['ignore', 'inherit', 'inherit', 'ipc']
@@ -58,7 +47,7 @@ export class Pool {
   run(task: Task): Promise<Summary> {
     const child = this.#idle.pop() ?? fork(WORKER, [], { stdio: STDIO, execArgv: EXEC_ARGV })
     return new Promise((resolve) => {
-      const stopWaiting = patience(SEED_MS_MAX, () => child.kill('SIGKILL'))
+      const stopWaiting = startWatchdog(SEED_MS_MAX, () => child.kill('SIGKILL'))
       const done = (summary: Summary): void => {
         stopWaiting()
         child.off('message', answered)
@@ -84,7 +73,6 @@ export class Pool {
 function broken(task: Task, code: number | null): Summary {
   const text = code === null ? `it took more than ${SEED_MS_MAX} ms` : `its process ended with ${code}`
   return {
-    ...task,
     problems: [{ name: 'broken', where: `seed ${task.seed}`, text }],
     traceHash: '',
     operations: 0,

@@ -1,183 +1,121 @@
-// Runs one seed: a node and its clients in one simulated world, faults while they work, a healing, and then the checks. The
-// seed decides everything: the same seed gives the same trace.
+// Runs one seed: plans the main cluster, creates the features, and takes them through the timeline together. The seed decides
+// everything, so the same seed gives the same trace.
 
-import { createTopic } from '../../../src/client/admin/topics.ts'
+import { createTopic, type NewTopic } from '../../../src/client/admin/topics.ts'
+import { KafkaError } from '../../../src/client/client-error.ts'
 import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { checkHistory } from '../../../src/chaos/history/check.ts'
-import type { History, HistoryOperation } from '../../../src/chaos/history/history.ts'
-import { existenceOf, runAdmin, write } from '../features/replication/clients/admin.ts'
-import { runAger } from '../features/replication/clients/tiered-topics.ts'
-import { tieredConfigs } from '../cluster/bucket.ts'
-import { loadProducts, type Build } from '../cluster/builds.ts'
-import { runChurner } from '../features/replication/clients/recreated-topics.ts'
-import { runKeeper } from '../features/replication/clients/compacted-topic.ts'
-import { runMember, runReader } from '../features/replication/clients/consumers.ts'
-import { endClients, readEverything, requireProgress } from '../features/replication/checks/final-read.ts'
-import { loseTwoDisks } from '../features/replication/disk-loss.ts'
-import { makePlan, type Mode } from '../cluster/plan.ts'
-import { textOf, type Problem } from '../world/problems.ts'
-import { runProducer } from '../features/replication/clients/producers.ts'
-import { runResender } from '../features/replication/clients/late-retries.ts'
-import { buildRig } from '../cluster/main-cluster.ts'
-import { compareBytes, requireSettled } from '../features/replication/checks/convergence.ts'
-import { runSessionWatcher } from '../features/replication/clients/fetch-session.ts'
-import { runStayer } from '../features/replication/clients/pinned-client.ts'
-import type { SeedOptions, SeedResult } from './summary.ts'
-import { requireTidy, watchTiers } from '../invariants/tiered-storage.ts'
+import { OutgoingInstalls } from '../../../src/replication/catch-up/outgoing-installs.ts'
+import { type Client, unlessTransient } from '../client/client.ts'
+import { loadProducts } from '../cluster/builds.ts'
 import { requireLatestLevel, upgradeAll } from '../faults/upgrades.ts'
-import { watchUnknownFrames } from '../invariants/unknown-frames.ts'
-import { pause, TOPIC, World, type Client } from '../features/replication/workload.ts'
+import type { FeatureRun } from '../world/feature.ts'
+import { textOf } from '../world/problems.ts'
+import { replace } from '../world/replace.ts'
+import { World } from '../world/world.ts'
+import { planSeed } from './plan-seed.ts'
+import type { SeedOptions, SeedResult } from './summary.ts'
 
-export interface ClusterSeedResult extends Omit<SeedResult, 'faults' | 'story'> {
-  readonly faults: readonly string[]
-  /** What each node began as, where there were two builds. */
-  readonly builds: readonly Build[] | undefined
-  readonly events: number
-  readonly history: History
+/** A feature's own faults may outlast the plan's. */
+const OVERTIME_MS_MAX = 80_000
+
+export async function runSeed(options: SeedOptions): Promise<SeedResult> {
+  const { seed, log, bug, without } = options
+  const simulation = new Simulation(seed, log === undefined ? {} : { log })
+  const { spec, plan, features, counters } = planSeed(simulation.chance.split('plan'), options)
+  const world = new World({ simulation, spec, plan, without, products: await loadProducts(plan.release) })
+  const { cluster } = world
+  for (const name of counters) world.count(name, 0)
+  try {
+    const bugChance = simulation.chance.split('bug')
+    if (bug?.wrap !== undefined) cluster.wraps.push(bug.wrap(bugChance, simulation))
+    if (counters.includes('installs')) world.instrument(countInstalls(world))
+    const runs = features.map((feature) => feature.create(world))
+    if (bug?.plant !== undefined) world.instrument(bug.plant(bugChance))
+    // A planted bug that names a missing method has thrown by now, and counts as no finding.
+    await play(world, runs).catch((error: unknown) => {
+      world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
+    })
+  } finally {
+    world.restore()
+  }
+  const { problems, coverage, operations, acknowledged, planned } = world
+  return {
+    problems,
+    coverage,
+    operations,
+    acknowledged,
+    planned,
+    story: [...world.story, ...cluster.faults.struck.map((fault) => `fault: ${fault}`)],
+    faults: cluster.faults.struck.length + world.featureFaults,
+    starts: cluster.machines.reduce((sum, { starts }) => sum + starts, world.starts),
+    traceHash: simulation.traceHash,
+    virtualMs: simulation.nowMs,
+  }
 }
 
-const SETUP_MS_MAX = 20_000
-/** A node that stops writes everything back, and some disks take a hundred times as long to sync. */
-const STOP_MS_MAX = 60_000
+async function play(world: World, runs: readonly FeatureRun[]): Promise<void> {
+  const { simulation, plan, cluster } = world
+  const runsToEnd = runs.some((run) => run.runsToEnd)
+  const isOver = (): boolean => world.problems.length > 0 && !runsToEnd
+  const inTurn = async (hook: 'heal' | 'recover' | 'check' | 'audit'): Promise<void> => {
+    for (const run of runs) if (!isOver()) await run[hook]?.()
+  }
+  if (!(await world.stage(setUp(world, runs), 'the setup'))) return
 
-export async function runSeed(options: SeedOptions & { readonly mode: Mode }): Promise<ClusterSeedResult> {
-  const { seed, mode, log } = options
-  const simulation = new Simulation(seed, log === undefined ? {} : { log })
-  const wanted = {
-    nodes: options.nodes,
-    builds: options.bug === undefined ? options.builds : (options.bug.builds ?? 'one'),
-  } as const
-  const plan = makePlan(simulation.chance.split('plan'), mode, wanted, options.bug?.needs)
-  const products = await loadProducts(plan.release)
-  const world = new World(simulation, plan)
-  const bugChance = simulation.chance.split('bug')
-  const withBug = options.bug?.wrap?.(bugChance, simulation) ?? ((env) => env)
-  const takeOut = options.bug?.plant?.(bugChance)
-  const report = (problem: Problem): void => world.report(problem)
-  const wrap: typeof withBug = (env, nodeId) =>
-    watchUnknownFrames(withBug(env, nodeId), (text) => report({ name: 'node-failed', where: `node ${nodeId}`, text }))
-  const { invariants } = world
-  const { nodes, faults, tiers, wayBack, leaders } = buildRig({
-    simulation,
-    plan,
-    products,
-    wrap,
-    invariants,
-    report,
-    clients: () => world.running(),
-    crashClient: (role) => world.crashClient(role),
-  })
-  const planned = plan.faults.filter(({ index }) => options.without?.has(index) !== true)
+  world.phase = 'working'
+  for (const run of runs) run.start?.()
+  if (plan.upgrade === 'before faults') await upgradeAll(world)
+  world.scheduleFaults()
+  const timeline = Promise.all([...runs.map(async (run) => run.disturb?.()), world.sleep(plan.durationMs)])
+  const withinMs = plan.durationMs + OVERTIME_MS_MAX
+  if (runsToEnd) await simulation.settle(timeline, { withinMs })
+  else if (!(await world.stage(timeline, 'the timeline', withinMs))) return
+
+  world.phase = 'healed'
+  world.note('the faults end')
+  if (world.hasCluster) cluster.faults.heal()
+  if (plan.upgrade === 'after faults') await upgradeAll(world)
+  if (plan.builds !== undefined && plan.needsLatestLevel) await requireLatestLevel(world)
+  await inTurn('heal')
+  await inTurn('recover')
+
+  world.phase = 'ending'
+  await inTurn('check')
+  cluster.downgrades.check((problem) => world.report(problem))
+  if (cluster.tiers !== undefined) world.count('tiered segments', cluster.tiers.segments)
+  await inTurn('audit')
+}
+
+async function setUp(world: World, runs: readonly FeatureRun[]): Promise<void> {
+  const { cluster, topics } = world
+  topics.push(...runs.flatMap((run) => run.topics ?? []))
+  world.groups.push(...runs.flatMap((run) => run.groups ?? []))
+  for (const { name } of topics) world.claimedTopics.add(name)
+  if (world.hasCluster) world.note(`builds: ${cluster.nodes.map(({ build }) => build).join(', ')}`)
+  for (const node of cluster.nodes) node.watch()
+  if (topics.length > 0) {
+    await world.spawn('setup', async (client) => {
+      await world.until(() => cluster.isServing)
+      await Promise.all(topics.map((topic) => create(client, topic)))
+    })
+  }
+  await Promise.all(runs.map(async (run) => run.setUp?.()))
+}
+
+async function create(client: Client, topic: NewTopic): Promise<void> {
+  const replicationFactor = Math.min(3, client.world.plan.nodes)
   try {
-    for (const node of nodes) node.watch()
-    await setUp(world)
-    spawnClients(world)
-    watchTiers(world, nodes, tiers)
-    faults.schedule(planned, plan.victim)
-    await simulation.run({ untilMs: simulation.nowMs + plan.durationMs })
-    faults.heal()
-    if (plan.builds !== undefined) await upgradeAll({ simulation, nodes, leaders })
-    await requireProgress(world, nodes)
-    await endClients(world)
-    if (plan.nodes > 1) await requireSettled({ world, nodes, invariants })
-    if (plan.builds !== undefined) await requireLatestLevel({ world, nodes })
-    wayBack.check(report)
-    if (tiers !== undefined) await requireTidy(world, tiers)
-    if (plan.lastLoss) await loseTwoDisks({ world, nodes, invariants })
-    else if (plan.lastCut) for (const node of nodes) node.powerCut()
-    else if (plan.lastStop) {
-      const stopped = Promise.all(nodes.map((node) => node.stop()))
-      await simulation.settle(stopped, { withinMs: STOP_MS_MAX })
-    }
-    await readEverything(world)
-    if (plan.nodes > 1) {
-      await requireSettled({ world, nodes, invariants })
-      await compareBytes({ world, nodes, invariants })
+    while (!(await unlessTransient(createTopic(client.cluster, { ...topic, replicationFactor })))) {
+      await client.backOff()
     }
   } catch (error) {
-    world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
-  }
-  takeOut?.()
-  const history = world.recorder.history()
-  // The history is part of the trace: two runs that differ in what a client saw are not the same.
-  simulation.trace(JSON.stringify(history))
-  const anomalies = checkHistory(history)
-  return {
-    seed,
-    problems: [...world.problems, ...anomalies],
-    traceHash: simulation.traceHash,
-    operations: history.length,
-    acknowledged: countAcknowledged(history),
-    faults: faults.struck,
-    planned,
-    builds: plan.builds,
-    starts: nodes.reduce((sum, { starts }) => sum + starts, 0),
-    virtualMs: simulation.nowMs,
-    events: simulation.events,
-    history,
+    if (!(error instanceof KafkaError) || error.error !== 'TOPIC_ALREADY_EXISTS') throw error
   }
 }
 
-async function setUp(world: World): Promise<void> {
-  let ready = false
-  world.spawn('setup', async (client) => {
-    await createLasting(client)
-    ready = true
+function countInstalls(world: World): () => void {
+  return replace(OutgoingInstalls.prototype, 'find', (_self, original, args) => {
+    world.count('installs')
+    return original(...args)
   })
-  const { simulation, plan } = world
-  await simulation.run({ until: () => ready, untilMs: simulation.nowMs + SETUP_MS_MAX })
-  if (!ready) throw new Error(`topic ${TOPIC} was not created in ${SETUP_MS_MAX} ms`)
-  world.partitions = plan.partitions
-}
-
-async function createLasting(client: Client): Promise<void> {
-  const { world, cluster, name } = client
-  const { partitions, nodes } = world.plan
-  const replicationFactor = Math.min(3, nodes)
-  const configs = {
-    'retention.ms': '-1',
-    'retention.bytes': '-1',
-    ...(world.tiering?.lasts === true ? tieredConfigs(client.chance) : {}),
-  }
-  for (;;) {
-    let topicId = ''
-    const call = async () => {
-      const created = await createTopic(cluster, { name: TOPIC, partitions, replicationFactor, configs })
-      topicId = created.topicId
-      world.served.topic(TOPIC, topicId)
-    }
-    const outcome = await write(client, existenceOf(TOPIC), 'there', call)
-    if (outcome === 'ok') {
-      const common = { kind: 'write', retried: false, outcome: 'ok' } as const
-      const count = String(partitions)
-      world.recorder.note(name, { ...common, register: `partitions of ${TOPIC}`, value: count })
-      world.recorder.note(name, { ...common, register: `id of ${TOPIC}`, value: topicId })
-      return
-    }
-    await pause(client, 50)
-  }
-}
-
-function spawnClients(world: World): void {
-  const { plan } = world
-  plan.producers.forEach((producer, i) => {
-    world.spawn(`producer-${i + 1}`, (client) => runProducer(client, producer))
-  })
-  for (let i = 1; i <= plan.readers; i++) world.spawn(`reader-${i}`, runReader)
-  for (let i = 1; i <= plan.members; i++) world.spawn(`member-${i}`, runMember)
-  world.spawn('admin', runAdmin)
-  world.spawn('churner', runChurner)
-  world.spawn('resender', runResender)
-  world.spawn('keeper', runKeeper)
-  world.spawn('session-watcher', runSessionWatcher)
-  if (world.tiering !== undefined) world.spawn('ager', runAger)
-  for (let id = 1; plan.nodes > 1 && id <= plan.nodes; id++) {
-    world.spawn(`stayer-${id}`, (client) => runStayer(client, id))
-  }
-}
-
-function countAcknowledged(history: History): number {
-  const acknowledged = (op: HistoryOperation): number =>
-    op.kind === 'produce' ? op.records.filter(({ outcome }) => outcome === 'ok').length : 0
-  return history.reduce((sum, op) => sum + acknowledged(op), 0)
 }

@@ -1,11 +1,11 @@
 // Leaves out, one by one, the faults without which a seed still fails in the same way.
 
-import { runAnySeed } from './seed.ts'
+import { runSeed } from './run.ts'
 import { commandFor, type SeedOptions } from './summary.ts'
 
 /** Resolves to an exit code: 1 when the seed fails, 0 when there is nothing to shrink. */
 export async function shrink(options: SeedOptions, say: (line: string) => void): Promise<number> {
-  const first = await runAnySeed(options)
+  const first = await runSeed(options)
   const names = new Set(first.problems.map(({ name }) => name))
   if (names.size === 0) {
     say(`seed ${options.seed} finds nothing`)
@@ -14,7 +14,7 @@ export async function shrink(options: SeedOptions, say: (line: string) => void):
   const without = new Set(options.without)
   for (const fault of first.planned.toReversed()) {
     const fewer = new Set([...without, fault.index])
-    const { problems } = await runAnySeed({ ...options, without: fewer })
+    const { problems } = await runSeed({ ...options, without: fewer })
     if (!problems.some(({ name }) => names.has(name))) continue
     without.add(fault.index)
     say(`fails without ${fault.name} at ${fault.atMs} ms`)
@@ -22,7 +22,6 @@ export async function shrink(options: SeedOptions, say: (line: string) => void):
   const left = first.planned.filter(({ index }) => !without.has(index))
   for (const { name, atMs } of left) say(`needs ${name} at ${atMs} ms`)
   const list = [...without].toSorted((a, b) => a - b).join()
-  const { seed, mode, nodes, builds, bug } = options
-  say(`${commandFor({ seed, mode, nodes, builds, bug: bug?.name })} --without ${list}`)
+  say(`${commandFor({ ...options, bug: options.bug?.name })} --without ${list}`)
   return 1
 }

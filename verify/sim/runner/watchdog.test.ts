@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { patience } from './watchdog.ts'
+import { startWatchdog } from './watchdog.ts'
 
 test('time in which the process stood still does not count', async () => {
   let gaveUp = false
   const end = new Promise<void>((resolve) => {
-    patience(600, () => {
+    startWatchdog(600, () => {
       gaveUp = true
       resolve()
     })
@@ -18,7 +18,7 @@ test('time in which the process stood still does not count', async () => {
 })
 
 test('called off, it does not give up', async () => {
-  const stop = patience(60, () => assert.fail('it gave up'))
+  const stop = startWatchdog(60, () => assert.fail('it gave up'))
   stop()
   await sleep(120)
 })

@@ -4,7 +4,7 @@
 const TICKS = 60
 
 /** Calls `then` after about `ms`; returns what calls it off. */
-export function patience(ms: number, then: () => void): () => void {
+export function startWatchdog(ms: number, then: () => void): () => void {
   let left = TICKS
   // However long the process stood still, only one tick is made up for.
   const timer = setInterval(() => {

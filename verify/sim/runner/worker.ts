@@ -1,10 +1,9 @@
 // One process of the pool: runs the seeds that it is sent, one after the other.
 
 import { setFlagsFromString } from 'node:v8'
-import { BUGS } from '../world/bug.ts'
-import type { Task } from './pool.ts'
-import { runAnySeed } from './seed.ts'
-import { summarize } from './summary.ts'
+import { BUGS } from '../profiles.ts'
+import { runSeed } from './run.ts'
+import { summarize, type Task } from './summary.ts'
 
 // Stacks take time, and nobody reads those of errors that the product expects; one that is a finding comes again, with its stack, when
 // the seed is run by itself.
@@ -16,12 +15,10 @@ if (process.versions.v8.startsWith('13.')) setFlagsFromString('--invocation-coun
 
 process.on('message', (task: Task) => {
   const bug = BUGS.find(({ name }) => name === task.bug)
-  const { seed, mode, nodes, builds } = task
-  const options = { seed, mode, nodes, builds, bug }
-  runAnySeed(options).then(
-    (result) => process.send?.(summarize(result, options)),
+  runSeed({ ...task, bug }).then(
+    (result) => process.send?.(summarize(result)),
     (error: unknown) => {
-      process.stderr.write(`seed ${seed}: ${String(error)}\n`)
+      process.stderr.write(`seed ${task.seed}: ${String(error)}\n`)
       process.exit(1)
     },
   )

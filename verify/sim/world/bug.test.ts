@@ -3,12 +3,39 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Prng } from '../../../src/env/sim/prng.ts'
-import { BUGS } from './bug.ts'
+import { Simulation } from '../../../src/env/sim/simulation.ts'
+import { BUGS, featureOf, FEATURES, PROFILE_NAMES } from '../profiles.ts'
+import { RECORDED_FINDINGS } from '../recorded-findings.ts'
+import { featuresOf, planSeed } from '../runner/plan-seed.ts'
 import { replace, replaceGetter } from './replace.ts'
+import { World } from './world.ts'
 
 test('every planted bug finds the methods that it replaces', () => {
   for (const { name, plant } of BUGS) {
     assert.doesNotThrow(() => plant?.(new Prng(name))(), name)
+  }
+})
+
+test('every feature finds the methods that it instruments', () => {
+  const simulation = new Simulation(1)
+  const options = { seed: 1, mode: 'combined', features: FEATURES.map(({ name }) => name) } as const
+  const { spec, plan } = planSeed(simulation.chance, options)
+  const world = new World({ simulation, spec, plan, products: {}, without: undefined })
+  try {
+    for (const feature of FEATURES) assert.doesNotThrow(() => feature.create(world), feature.name)
+  } finally {
+    world.restore()
+  }
+})
+
+test("recorded findings name bugs of their profile's features, and those of combined cover every feature", () => {
+  for (const mode of PROFILE_NAMES) {
+    const features = Object.keys(RECORDED_FINDINGS[mode] ?? {}).map((name) => {
+      const bug = BUGS.find((one) => one.name === name)
+      assert.ok(bug !== undefined && featuresOf({ mode }).includes(featureOf(bug)), `${name} in ${mode}`)
+      return featureOf(bug)
+    })
+    if (mode === 'combined') assert.deepEqual(new Set(features), new Set(featuresOf({ mode })))
   }
 })
 

@@ -1,131 +1,81 @@
-// Runs one seed of a workload: topics, clients under faults, perhaps an upgrade, the healing, and the workload's own last checks.
+// The interface of a plug-in. A feature contributes configs, clients, faults, invariants, final checks and planted bugs to a seed.
 
-import { createTopic, type NewTopic } from '../../../src/client/admin/topics.ts'
-import { KafkaError } from '../../../src/client/client-error.ts'
+import type { NewTopic } from '../../../src/client/admin/topics.ts'
 import type { Prng } from '../../../src/env/sim/prng.ts'
-import { Simulation } from '../../../src/env/sim/simulation.ts'
-import { OutgoingInstalls } from '../../../src/replication/catch-up/outgoing-installs.ts'
-import { loadProducts } from '../cluster/builds.ts'
-import { type Problem, textOf } from './problems.ts'
-import { replace } from './replace.ts'
-import type { SeedOptions, SeedResult } from '../runner/summary.ts'
-import { requireLatestLevel, upgradeAll } from '../faults/upgrades.ts'
-import { type Client, unlessTransient } from '../client/client.ts'
-import { planWorkload, servesWorkloads, type WorkloadNeeds, type WorkloadPlan } from '../cluster/aimed-plan.ts'
-import { WorkloadWorld } from './world.ts'
+import type { BuildCount } from '../cluster/builds.ts'
+import type { Conditions, Plan, Wanted } from '../cluster/plan.ts'
+import type { LinkConditions } from '../features/link/plan.ts'
+import type { MembershipConditions } from '../features/membership/plan.ts'
+import type { OperatorConditions } from '../features/operators/plan.ts'
+import type { Bug } from './bug.ts'
+import type { World } from './world.ts'
 
-export interface Workload {
-  readonly topics: readonly NewTopic[]
-  /** Starts the clients. The cluster may still be of the released build. */
-  start(): void
-  /** Called when the faults begin. */
-  disturb?(): void
-  /** After the healing: requires progress, ends the clients and checks what they saw. */
-  finish(): Promise<void>
+/** What a profile, a feature or a planted bug fixes, instead of leaving it to the seed. */
+export type Needs = Conditions & LinkConditions & MembershipConditions & OperatorConditions
+
+/** What the plans of a seed are drawn from. */
+export interface SeedSpec {
+  readonly seed: number
+  readonly nodes: number | undefined
+  readonly builds: BuildCount | undefined
+  readonly needs: Needs
 }
 
-export interface WorkloadKind extends WorkloadNeeds {
-  /** Every counter that a long run must reach, beside the common ones. */
-  readonly counters: readonly string[]
-  /** Instead of `planWorkload`. */
-  plan?(chance: Prng): WorkloadPlan
-  /** Changes the product's classes for one seed, and returns what undoes that. */
-  instrument?(world: WorkloadWorld): readonly (() => void)[]
-  create(world: WorkloadWorld): Workload
+export interface Feature {
+  readonly name: string
+  readonly bugs: readonly Bug[]
+  /** Coverage counters. A long run fails if one stays at zero. */
+  readonly counters?: readonly string[]
+  /** The moments that its clients reach (`World.reach`), at which faults can be aimed. A repeated one is drawn more often. */
+  readonly moments?: readonly string[]
+  /** The released builds that it can run beside: all, or those that the aimed plan draws. By default none. */
+  readonly releases?: 'all' | 'recent'
+  /** It also runs without the main cluster, on clusters of its own. */
+  readonly isStandalone?: true
+  readonly needs?: Needs
+  /** Broker configs of the main cluster. */
+  configs?(spec: SeedSpec): Readonly<Record<string, string>>
+  /** The cluster for which the profile's plan is drawn, if `plan` then decides its nodes and builds. */
+  wants?(spec: SeedSpec): Wanted
+  /** Changes the main cluster's plan, for example to add faults. `chance` has drawn the plan so far. */
+  plan?(plan: Plan, chance: Prng, spec: SeedSpec): Plan
+  /** Called before any node starts, so it can install invariants (`World.instrument`). */
+  create(world: World): FeatureRun
 }
 
-/** For each stage that must end by itself. */
-export const STAGE_MS_MAX = 20_000
-const COUNTERS = ['aimed faults', 'delayed requests', 'trims', 'installs', 'tiered segments']
-
-export async function runWorkload(options: SeedOptions, kind: WorkloadKind): Promise<SeedResult> {
-  const { seed, log, bug, without } = options
-  const simulation = new Simulation(seed, log === undefined ? {} : { log })
-  const chance = simulation.chance.split('plan')
-  const whole = kind.plan?.(chance) ?? planWorkload(chance, options, kind)
-  const isKept = ({ index }: { readonly index: number }): boolean => without?.has(index) !== true
-  const plan = { ...whole, faults: whole.faults.filter(isKept), aimed: whole.aimed.filter(isKept) }
-  const products = await loadProducts(plan.release)
-  const bugChance = simulation.chance.split('bug')
-  const wrap = bug?.wrap?.(bugChance, simulation) ?? ((env) => env)
-  const world = new WorkloadWorld(simulation, plan, products, wrap)
-  for (const name of [...kind.counters, ...COUNTERS]) world.count(name, 0)
-  const undo = [countInstalls(world), ...(kind.instrument?.(world) ?? []), bug?.plant?.(bugChance)]
-  try {
-    await play(world, kind.create(world))
-  } catch (error) {
-    world.report({ name: 'node-failed', where: 'the simulation', text: textOf(error) })
-  }
-  for (const one of undo.toReversed()) one?.()
-  const { machines, faults } = world.rig
-  return {
-    seed,
-    problems: world.problems,
-    coverage: world.coverage,
-    virtualMs: simulation.nowMs,
-    operations: world.requests,
-    acknowledged: world.acknowledged,
-    faults: faults.struck.length,
-    planned: [...plan.faults, ...plan.aimed],
-    story: [...world.story, ...faults.struck.map((fault) => `fault: ${fault}`)],
-    starts: machines.reduce((sum, { starts }) => sum + starts, 0),
-    traceHash: simulation.traceHash,
-  }
+/**
+ * One feature in one seed. The runner calls each hook on every feature before it goes on to the next hook, in the order below. A finding
+ * ends the seed. From `heal` on, features take turns, and each lets virtual time pass itself (`World.stage`).
+ */
+export interface FeatureRun {
+  /** The runner creates these in the main cluster, and other features use them: the link copies them, for example. */
+  readonly topics?: readonly FeatureTopic[]
+  /** Groups with offsets in those topics. */
+  readonly groups?: readonly FeatureGroup[]
+  /** Its checker needs a complete history, so a finding does not end the seed. */
+  readonly runsToEnd?: true
+  /** Runs once the topics exist. */
+  setUp?(): Promise<unknown>
+  /** Starts the clients. The cluster may still run a released build. */
+  start?(): void
+  /** Starts its own faults. The timeline lasts at least until a returned promise resolves. */
+  disturb?(): Promise<unknown> | void
+  /** The main cluster's faults have ended; ends its own. */
+  heal?(): Promise<unknown>
+  /** Requires that its clients make progress again. */
+  recover?(): Promise<unknown>
+  /** The phase is `ending`: waits for its clients, and checks what they saw. */
+  check?(): Promise<unknown>
+  /** Checks what must hold after every feature has finished. */
+  audit?(): Promise<unknown>
 }
 
-async function play(world: WorkloadWorld, workload: Workload): Promise<void> {
-  const { simulation, plan } = world
-  const { nodes, faults, leaders, wayBack } = world.rig
-  world.note(`builds: ${nodes.map(({ build }) => build).join(', ')}`)
-  for (const node of nodes) node.watch()
-  const created = world.spawn('setup', async (client) => {
-    await world.until(() => nodes.every(({ isUp }) => isUp))
-    await Promise.all(workload.topics.map((topic) => create(client, topic)))
-  })
-  if (!(await world.stage(created, STAGE_MS_MAX, stuck('the setup')))) return
-
-  world.phase = 'working'
-  workload.start()
-  const upgrade = async (): Promise<void> => {
-    await upgradeAll({ simulation, nodes: world.rig.nodes, leaders })
-    world.count('upgraded clusters')
-  }
-  const staysMixed = servesWorkloads(plan.release)
-  if (plan.builds !== undefined && !staysMixed) await upgrade()
-  faults.schedule(plan.faults, plan.victim)
-  world.arm(plan.aimed)
-  workload.disturb?.()
-  if (!(await world.stage(world.sleep(plan.durationMs), Infinity, stuck('the timeline')))) return
-
-  world.phase = 'healed'
-  world.note('the faults end')
-  faults.heal()
-  if (staysMixed) await upgrade()
-  if (plan.builds !== undefined) await requireLatestLevel({ world, nodes: world.rig.nodes })
-  await workload.finish()
-  wayBack.check((problem) => world.report(problem))
-  world.count('tiered segments', world.rig.tiers?.segments ?? 0)
+export interface FeatureTopic extends NewTopic {
+  /** All its values come from `builderOf`, so the registry feature may turn on schema id validation. */
+  readonly hasSchema?: true
 }
 
-/** Returns what ends the counting. */
-function countInstalls(world: WorkloadWorld): () => void {
-  return replace(OutgoingInstalls.prototype, 'find', (_self, original, args) => {
-    world.count('installs')
-    return original(...args)
-  })
-}
-
-export function stuck(where: string): () => Problem {
-  return () => ({ name: 'stuck', where, text: `not done within ${STAGE_MS_MAX} ms` })
-}
-
-async function create(client: Client, topic: NewTopic): Promise<void> {
-  const replicationFactor = Math.min(3, client.world.plan.nodes)
-  try {
-    while (!(await unlessTransient(createTopic(client.cluster, { ...topic, replicationFactor })))) {
-      await client.backOff()
-    }
-  } catch (error) {
-    if (!(error instanceof KafkaError) || error.error !== 'TOPIC_ALREADY_EXISTS') throw error
-  }
+export interface FeatureGroup {
+  readonly name: string
+  readonly kind: 'consumer' | 'share'
 }

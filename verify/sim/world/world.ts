@@ -1,64 +1,120 @@
-// What the clients of a workload share: the cluster, the faults that wait for their moment, the findings and the coverage counters.
+// What the features of one seed share: virtual time, the main cluster, the object store, the clients, the findings and the counters.
 
 import type { Simulation } from '../../../src/env/sim/simulation.ts'
-import type { Products } from '../cluster/builds.ts'
-import { Invariants } from '../invariants/raft.ts'
-import type { EnvWrap } from '../cluster/node.ts'
-import { type Problem, textOf } from './problems.ts'
-import { buildRig, type Rig } from '../cluster/main-cluster.ts'
+import { SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { Client } from '../client/client.ts'
-import type { AimedFault, WorkloadPlan } from '../cluster/aimed-plan.ts'
+import type { Products } from '../cluster/builds.ts'
+import { MainCluster } from '../cluster/main-cluster.ts'
+import type { AimedFault, Plan } from '../cluster/plan.ts'
+import { Invariants } from '../invariants/raft.ts'
+import type { FeatureGroup, FeatureTopic, SeedSpec } from './feature.ts'
+import { type Problem, textOf } from './problems.ts'
 
-const PROBLEMS_MAX = 50
+/** For each stage that must end by itself. */
+export const STAGE_MS_MAX = 20_000
+const PROBLEMS_PER_NAME_MAX = 50
 const POLL_MS = 20
 
-export class WorkloadWorld {
+/** A fault that `--without` can leave out. */
+export interface Planned {
+  readonly index: number
+  readonly name: string
+  readonly atMs: number
+}
+
+export interface WorldOptions {
   readonly simulation: Simulation
-  readonly plan: WorkloadPlan
-  readonly rig: Rig
+  readonly spec: SeedSpec
+  readonly plan: Plan
+  readonly products: Products
+  /** The indexes of the faults to leave out. */
+  readonly without: ReadonlySet<number> | undefined
+}
+
+export class World {
+  readonly simulation: Simulation
+  readonly spec: SeedSpec
+  /** Of the main cluster. It has no nodes if every feature brings its own clusters. */
+  readonly plan: Plan
+  readonly cluster: MainCluster
   readonly invariants: Invariants
   readonly problems: Problem[] = []
   /** What happened, in order, for whoever studies one seed. */
   readonly story: string[] = []
   readonly coverage: Record<string, number> = {}
-  /** `healed`: there are no more faults, and clients behave. `ending`: producers have stopped. */
+  readonly planned: Planned[] = []
+  /** The topics and groups that the features have declared. */
+  readonly topics: FeatureTopic[] = []
+  readonly groups: FeatureGroup[] = []
+  /** Topics that the final read of the replication feature leaves to their owners. */
+  readonly claimedTopics = new Set<string>()
+  /** By host name: the clients that faults may strike, and how to crash each. */
+  readonly exposed = new Map<string, () => void>()
+  /** `healed`: there are no more faults, and clients behave. `ending`: producers stop. */
   phase: 'setup' | 'working' | 'healed' | 'ending' = 'setup'
-  requests = 0
+  operations = 0
   acknowledged = 0
+  /** Node starts, in all clusters. */
+  starts = 0
+  /** The faults that features have injected themselves. */
+  featureFaults = 0
   /** Requests that the courier has yet to deliver. */
   heldBack = 0
-  /** Delivers the requests that were held back; no fault strikes it. */
-  readonly courier: Client
-  /** By host name: the clients that faults may strike, and what replaces each after a crash. */
-  readonly #exposed = new Map<string, () => void>()
+  /** The schema id with which `builderOf` begins each value, once the registry feature has one. */
+  schemaId: number | undefined
+  readonly #without: ReadonlySet<number> | undefined
+  readonly #undo: (() => void)[] = []
+  #store: SimS3 | undefined
+  #courier: Client | undefined
   #armed: AimedFault[] = []
   #serial = 0
 
-  constructor(simulation: Simulation, plan: WorkloadPlan, products: Products, wrap: EnvWrap) {
+  constructor({ simulation, spec, plan, products, without }: WorldOptions) {
     this.simulation = simulation
-    this.plan = plan
-    const report = (problem: Problem): void => this.report(problem)
-    this.invariants = new Invariants(report)
-    this.rig = buildRig({
-      simulation,
-      plan,
-      products,
-      wrap,
-      report,
-      invariants: this.invariants,
-      clients: () => [...this.#exposed.keys()],
-      crashClient: (name) => this.crash(name),
-    })
-    this.courier = new Client(this, 'courier')
+    this.spec = spec
+    this.#without = without
+    this.plan = { ...plan, faults: this.keep(plan.faults), aimed: this.keep(plan.aimed) }
+    this.invariants = new Invariants((problem) => this.report(problem))
+    this.cluster = new MainCluster(this, products)
   }
 
   get nowMs(): number {
     return this.simulation.nowMs
   }
 
+  get hasCluster(): boolean {
+    return this.plan.nodes > 0
+  }
+
   /** Whether clients may misbehave. */
   get isFaulty(): boolean {
     return this.phase === 'working'
+  }
+
+  /** The bucket that all clusters share. */
+  get store(): SimS3 {
+    return (this.#store ??= new SimS3(this.simulation))
+  }
+
+  /** Delivers the requests that were held back; no fault strikes it. */
+  get courier(): Client {
+    return (this.#courier ??= new Client(this, 'courier'))
+  }
+
+  /** Returns the faults that were not left out, and lists them for `--shrink`. */
+  keep<T extends Planned>(faults: readonly T[]): T[] {
+    const kept = faults.filter(({ index }) => this.#without?.has(index) !== true)
+    this.planned.push(...kept)
+    return kept
+  }
+
+  /** Takes the results of `replace`, so that the product's classes are restored when the seed ends. */
+  instrument(...undo: readonly (() => void)[]): void {
+    this.#undo.push(...undo)
+  }
+
+  restore(): void {
+    for (const undo of this.#undo.splice(0).toReversed()) undo()
   }
 
   count(name: string, by = 1): void {
@@ -70,8 +126,11 @@ export class WorkloadWorld {
     this.story.push(`${this.nowMs.toFixed(1)} ms: ${text}`)
   }
 
+  /** The same finding is kept once, however often it occurs. */
   report(problem: Problem): void {
-    if (this.problems.length >= PROBLEMS_MAX) return
+    const alike = this.problems.filter(({ name }) => name === problem.name)
+    if (alike.length >= PROBLEMS_PER_NAME_MAX) return
+    if (alike.some(({ where, text }) => where === problem.where && text === problem.text)) return
     this.note(`FOUND ${problem.name}: ${problem.where}`)
     this.problems.push(problem)
   }
@@ -80,8 +139,8 @@ export class WorkloadWorld {
     return new Promise((resolve) => this.simulation.after(ms, resolve))
   }
 
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) await this.sleep(POLL_MS)
+  async until(holds: () => boolean, pollMs = POLL_MS): Promise<void> {
+    while (!holds()) await this.sleep(pollMs)
   }
 
   /**
@@ -90,34 +149,37 @@ export class WorkloadWorld {
    */
   spawn(role: string, main: (client: Client) => Promise<void>, onCrash?: () => void): Promise<void> {
     const client = new Client(this, `${role}.${++this.#serial}`)
-    if (onCrash !== undefined) this.#exposed.set(client.name, onCrash)
-    return main(client)
-      .catch((error: unknown) => {
-        this.report({ name: 'client-failed', where: client.name, text: textOf(error) })
+    const { name, host } = client
+    if (onCrash !== undefined) {
+      this.exposed.set(name, () => {
+        this.note(`${name} crashes`)
+        this.exposed.delete(name)
+        host.kill()
+        this.simulation.after(this.simulation.chance.split(name).between(1, 300), onCrash)
       })
+    }
+    return main(client)
+      .catch((error: unknown) => this.report({ name: 'client-failed', where: name, text: textOf(error) }))
       .finally(() => {
-        this.#exposed.delete(client.name)
-        client.host.kill()
+        this.exposed.delete(name)
+        host.kill()
       })
   }
 
   crash(name: string): void {
-    const onCrash = this.#exposed.get(name)
-    if (onCrash === undefined) return
-    this.note(`${name} crashes`)
-    this.#exposed.delete(name)
-    this.simulation.host(name).kill()
-    this.simulation.after(this.simulation.chance.split(name).between(1, 300), onCrash)
+    this.exposed.get(name)?.()
   }
 
-  arm(faults: readonly AimedFault[]): void {
-    for (const fault of faults) this.simulation.after(fault.atMs, () => this.#armed.push(fault))
+  /** Starts the timeline of the main cluster's faults. */
+  scheduleFaults(): void {
+    this.cluster.faults.schedule(this.plan.faults, this.plan.victim)
+    for (const fault of this.plan.aimed) this.simulation.after(fault.atMs, () => this.#armed.push(fault))
   }
 
-  /** A client has reached `moment` with this node. */
+  /** A client has reached `moment` with this node, so a fault that waits for it strikes. */
   reach(moment: string, nodeId: number): void {
     const fault = this.#armed.find((armed) => armed.moment === moment)
-    const node = this.rig.machines[nodeId - 1]
+    const node = this.cluster.machines[nodeId - 1]
     if (fault === undefined || node === undefined) return
     this.#armed = this.#armed.filter((armed) => armed !== fault)
     this.simulation.after(fault.lagMs, () => {
@@ -125,19 +187,24 @@ export class WorkloadWorld {
       const { index, name } = fault
       this.note(`fault: ${name} of node ${nodeId}, at ${moment}`)
       this.count('aimed faults')
-      if (name !== 'drain') return this.rig.faults.aim({ index, name }, node)
+      if (name !== 'drain') return this.cluster.faults.aim({ index, name }, node)
       void node.admin?.drain(nodeId)
       this.simulation.after(300, () => void node.admin?.undrain(nodeId))
     })
   }
 
-  /** Lets time pass until `work` is done. False: it took too long, which is reported as `late`, or something else was found. */
-  async stage(work: Promise<unknown>, withinMs: number, late: () => Problem): Promise<boolean> {
+  /**
+   * Lets time pass until `work` is done. False: something was found, or the work took too long. That is reported as `late`, for which a
+   * text stands for a `stuck` finding in that place.
+   */
+  async stage(work: Promise<unknown>, late: string | (() => Problem), withinMs = STAGE_MS_MAX): Promise<boolean> {
     let isOver = false
     void work.then(() => (isOver = true))
     const until = (): boolean => isOver || this.problems.length > 0
     await this.simulation.run({ untilMs: this.nowMs + withinMs, until })
-    if (!until()) this.report(late())
-    return this.problems.length === 0
+    if (until()) return this.problems.length === 0
+    const text = `not done within ${withinMs} ms; last: ${this.story.at(-1)}`
+    this.report(typeof late === 'string' ? { name: 'stuck', where: late, text } : late())
+    return false
   }
 }

@@ -11,7 +11,8 @@ import {
   consumerProtocolSubscription,
 } from '../../../../src/protocol/persisted/consumer-protocol.ts'
 import type { Client, Reply } from '../../client/client.ts'
-import { EXPELLED, GROUP, type GroupLedger, HEARTBEAT_MS, Member, SESSION_MS, TOPIC } from './member.ts'
+import { HEARTBEAT_MS, SESSION_MS } from '../../client/group-timers.ts'
+import { EXPELLED, GROUP, type GroupLedger, Member, TOPIC } from './member.ts'
 
 export interface ClassicOptions {
   readonly isCooperative: boolean

@@ -1,7 +1,8 @@
 // A member of the consumer protocol (KIP-848). It is often slow to revoke, and keeps committing meanwhile.
 
 import { consumerGroupHeartbeat } from '../../../../src/protocol/messages/consumer-group-heartbeat.ts'
-import { EXPELLED, GROUP, HEARTBEAT_MS, Member, SESSION_MS, TOPIC } from './member.ts'
+import { HEARTBEAT_MS, SESSION_MS } from '../../client/group-timers.ts'
+import { EXPELLED, GROUP, Member, TOPIC } from './member.ts'
 
 export class ConsumerMember extends Member {
   protected override memberId = this.client.name

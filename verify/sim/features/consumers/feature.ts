@@ -1,17 +1,18 @@
 // One group whose members come and go, pause, crash, and change between the classic and the consumer protocol, while its topic grows.
 
-import { createPartitions } from '../../../../src/protocol/messages/create-partitions.ts'
 import { listGroups } from '../../../../src/protocol/messages/list-groups.ts'
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Client } from '../../client/client.ts'
-import { TIMELINE_MS } from '../../cluster/aimed-plan.ts'
-import { STAGE_MS_MAX, stuck, type Workload } from '../../world/feature.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { Feature, FeatureRun } from '../../world/feature.ts'
+import type { World } from '../../world/world.ts'
 import { ClassicMember } from './classic-member.ts'
 import { ConsumerMember } from './consumer-member.ts'
-import { GROUP, type GroupLedger, type Member, SESSION_MS, TOPIC } from './member.ts'
+import { groupConfigs, SESSION_MS } from '../../client/group-timers.ts'
+import { GROUP, type GroupLedger, type Member, TOPIC } from './member.ts'
 import { checkFetchedOffset, checkTenures } from './ownership.ts'
+import { grow } from '../../client/admin.ts'
+import { CONSUMER_BUGS } from './bugs.ts'
 
 type Protocol = 'classic' | 'consumer'
 
@@ -27,9 +28,26 @@ const ROLLOUTS: readonly (readonly Protocol[])[] = [
   ['consumer', 'classic', 'consumer'],
 ]
 
-export class ConsumerWorkload implements Workload {
+export const consumers: Feature = {
+  name: 'consumers',
+  bugs: CONSUMER_BUGS,
+  releases: 'recent',
+  moments: ['reconcile', 'reconcile', 'reconcile done', 'reconcile done', 'heartbeat', 'leave'],
+  counters: [
+    'assigned partitions',
+    'fenced members',
+    'slow revocations',
+    'grown topics',
+    'migrations to consumer',
+    'migrations to classic',
+  ],
+  configs: ({ seed }) => groupConfigs('consumer', seed),
+  create: (world) => new ConsumerWorkload(world),
+}
+
+class ConsumerWorkload implements FeatureRun {
   readonly topics = [{ name: TOPIC, partitions: FIRST_PARTITIONS }]
-  readonly #world: WorkloadWorld
+  readonly #world: World
   readonly #chance: Prng
   readonly #ledger: GroupLedger = { tenures: [], commits: [] }
   /** By slot. */
@@ -40,7 +58,7 @@ export class ConsumerWorkload implements Workload {
   #startedMs = 0
   #grown: Promise<void> | undefined
 
-  constructor(world: WorkloadWorld) {
+  constructor(world: World) {
     this.#world = world
     this.#chance = world.simulation.chance.split('consumers')
     this.#rollout = this.#chance.pick(ROLLOUTS)
@@ -61,11 +79,11 @@ export class ConsumerWorkload implements Workload {
     }
   }
 
-  async finish(): Promise<void> {
+  async check(): Promise<void> {
     const world = this.#world
     const healedMs = world.nowMs
     const converged = Promise.resolve(this.#grown).then(() => world.until(() => this.#isConverged(healedMs)))
-    const isConverged = await world.stage(converged, STAGE_MS_MAX, () => {
+    const isConverged = await world.stage(converged, () => {
       const owners = [...this.#members.values()].map(
         ({ client, owned, settledMs }) =>
           `${client.name} [${[...owned.keys()].join()}]${settledMs < 0 ? ' unsettled' : ''}`,
@@ -75,7 +93,7 @@ export class ConsumerWorkload implements Workload {
     for (const problem of checkTenures(this.#ledger.tenures)) world.report(problem)
     if (!isConverged) return
     const fetched = world.spawn('auditor', (client) => this.#checkOffsets(client))
-    await world.stage(fetched, STAGE_MS_MAX, stuck('OffsetFetch'))
+    await world.stage(fetched, 'OffsetFetch')
   }
 
   #isConverged(sinceMs: number): boolean {
@@ -161,25 +179,4 @@ export class ConsumerWorkload implements Workload {
       for (const problem of problems) this.#world.report(problem)
     }
   }
-}
-
-/** Adds partitions during the faults, or after them, when no other change makes the group assign again. */
-export async function grow(client: Client, name: string, count: number): Promise<void> {
-  await client.sleep(client.chance.pick([client.chance.between(300, 2_500), TIMELINE_MS + 1_200]))
-  for (;;) {
-    const { outcome, isRetriable } = await client.call(createPartitions, {
-      to: client.chance.between(1, client.world.plan.nodes),
-      version: 3,
-      body: { topics: [{ name, count, assignments: null }], timeoutMs: 500, validateOnly: false },
-      errorOf: ({ results }) => results[0]!.errorCode,
-    })
-    // The second: an earlier attempt has succeeded.
-    if (outcome === 'NONE' || outcome === 'INVALID_PARTITIONS') break
-    if (!isRetriable && outcome !== 'INVALID_REPLICATION_FACTOR') {
-      throw new Error(`CreatePartitions: unexpected ${outcome}`)
-    }
-    await client.backOff()
-  }
-  client.note(`${name} has ${count} partitions`)
-  client.world.count('grown topics')
 }

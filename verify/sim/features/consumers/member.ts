@@ -6,8 +6,6 @@ import type { Commit, Tenure } from './ownership.ts'
 
 export const GROUP = 'readers'
 export const TOPIC = 'tasks'
-export const SESSION_MS = 700
-export const HEARTBEAT_MS = 100
 
 export interface GroupLedger {
   readonly tenures: Tenure[]

@@ -1,4 +1,4 @@
-// Planted bugs of the link simulation. Each removes one safeguard of decision 0052.
+// Planted bugs of the link. Each removes one safeguard of decision 0052.
 
 import { OffsetCopier } from '../../../../src/link/copy/offset-copier.ts'
 import { WriteQueue } from '../../../../src/link/copy/write-queue.ts'
@@ -9,35 +9,35 @@ import { ProducerState } from '../../../../src/partition/producers/producer-stat
 import type { Bug } from '../../world/bug.ts'
 import { replace, replaceGetter } from '../../world/replace.ts'
 
-const BUGS: readonly Omit<Bug, 'mode'>[] = [
+export const LINK_BUGS: readonly Bug[] = [
   {
     name: 'link-not-fenced',
     what: 'a leader takes the appends of a link after the failover',
-    linkNeeds: { ending: 'failover' },
+    needs: { ending: 'failover' },
     plant: () => replace(LinkedLog.prototype, 'isFenced', () => false),
   },
   {
     name: 'link-leaves-transactions-open',
     what: 'a failover does not abort the transactions that are open in the copy',
-    linkNeeds: { ending: 'failover' },
+    needs: { ending: 'failover' },
     plant: () => replace(LinkedLog.prototype, 'seal', () => undefined),
   },
   {
     name: 'link-keeps-producer-state',
     what: 'after the promotion, a batch is taken for the duplicate of a copied one',
-    linkNeeds: { ending: 'failover' },
+    needs: { ending: 'failover' },
     plant: () => replace(ProducerState.prototype, 'forgetBelow', () => undefined),
   },
   {
     name: 'link-offset-off-by-one',
     what: 'a copied group offset skips a record',
-    linkNeeds: { ending: 'promote' },
+    needs: { ending: 'promote' },
     plant: () => replace(OffsetCopier.prototype, 'clamp', (_self, clamp, [offset, copy]) => clamp(offset + 1, copy)),
   },
   {
     name: 'link-forgets-source-epoch',
     what: "a restarted link does not know the source's last epoch, and misses a truncation",
-    linkNeeds: { ending: 'truncate' },
+    needs: { ending: 'truncate' },
     plant: () =>
       replaceGetter(WriteQueue.prototype, 'epochsToStore', (self) => {
         self.isStored = () => true
@@ -47,27 +47,25 @@ const BUGS: readonly Omit<Bug, 'mode'>[] = [
   {
     name: 'link-trusts-topic-name',
     what: 'without topic ids, a re-created topic is appended to the copy of the old one',
-    linkNeeds: { ending: 'recreate', hasTopicIds: false },
+    needs: { ending: 'recreate', hasTopicIds: false },
     plant: () => replaceGetter(WriteQueue.prototype, 'anchor', () => null),
   },
   {
     name: 'promote-ignores-writers',
     what: 'a topic is promoted while the source is written to',
-    linkNeeds: { ending: 'promote' },
+    needs: { ending: 'promote' },
     plant: () => replace(SourceWatch.prototype, 'compare', () => []),
   },
   {
     name: 'promote-skips-last-records',
     what: 'a promotion does not wait for the ends to be equal',
-    linkNeeds: { ending: 'promote' },
+    needs: { ending: 'promote' },
     plant: () => replace(Drain.prototype, 'untilEqual', () => Promise.resolve()),
   },
   {
     name: 'promote-skips-last-offsets',
     what: 'a promotion does not copy the last group offsets',
-    linkNeeds: { ending: 'promote' },
+    needs: { ending: 'promote' },
     plant: () => replace(Drain.prototype, 'copyOffsets', () => Promise.resolve()),
   },
 ]
-
-export const LINK_BUGS: readonly Bug[] = BUGS.map((bug) => ({ ...bug, mode: 'link' }))

@@ -5,6 +5,7 @@ import type { PartitionLink } from '../../../../src/base/topic-link.ts'
 import { listTopics } from '../../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { TopicPartition } from '../../../../src/client/partition-offsets.ts'
+import { findShareOffsets } from '../../../../src/client/share/admin-share-offsets.ts'
 import {
   committedAt,
   type DumpedRecord,
@@ -12,41 +13,66 @@ import {
   type LogDump,
   writeBatch,
 } from '../../../../src/server/testing/linked.ts'
-import { COMPACTED, GROUP, PLAIN, SHARED_PRODUCER } from './workload.ts'
-import type { LinkWorld } from './pair.ts'
+import { nameOf } from '../../client/client.ts'
+import type { FeatureGroup } from '../../world/feature.ts'
+import type { LinkedPair } from './pair.ts'
+import { COMPACTED, PLAIN } from './plan.ts'
+import { SHARED_PRODUCER } from './workload.ts'
 
-export const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
+const isData = ({ value }: DumpedRecord): boolean => value !== 'marker'
 
-export async function placesOf(client: Cluster): Promise<TopicPartition[]> {
-  const topics = (await listTopics(client)).filter(({ internal }) => !internal)
+async function placesOf({ includesTopic }: LinkedPair, client: Cluster, isSource: boolean): Promise<TopicPartition[]> {
+  const topics = (await listTopics(client)).filter(
+    ({ name, internal }) => !internal && (!isSource || includesTopic(name)),
+  )
   return topics.flatMap(({ name: topic, partitions }) => partitions.map(({ partition }) => ({ topic, partition })))
 }
 
+function isCompacted({ world }: LinkedPair, { topic }: TopicPartition): boolean {
+  const configs = world.topics.find(({ name }) => name === topic)?.configs
+  return topic === COMPACTED.topic || configs?.['cleanup.policy'] === 'compact'
+}
+
 /** Each replica compacts at its own pace, so only the latest value of each key is comparable. */
-function comparable({ topic }: TopicPartition, dump: LogDump): LogDump {
-  if (topic !== COMPACTED.topic) return dump
-  const latest = new Map(dump.records.map((record) => [record.key, { ...record, crc: 0 }]))
+function latestOf(dump: LogDump): LogDump {
+  const latest = new Map(dump.records.filter(isData).map((record) => [record.key, { ...record, crc: 0 }]))
   return { ...dump, records: [...latest.values()].toSorted((a, b) => a.offset - b.offset) }
 }
 
+/** A consumer group's committed offset, or a share group's start offset. */
+async function offsetOf(
+  client: Cluster,
+  { name, kind }: FeatureGroup,
+  place: TopicPartition,
+): Promise<number | undefined> {
+  if (kind === 'consumer') return committedAt(client, name, place)
+  return (await findShareOffsets(client, name)).find((one) => nameOf(one) === nameOf(place))?.startOffset ?? undefined
+}
+
 /** The first difference between the clusters in records, transaction outcomes, log bounds or group offsets. */
-export async function findDifference(world: LinkWorld): Promise<string | undefined> {
-  const { from, to } = world
-  const places = await placesOf(from)
-  if (!isDeepStrictEqual(places, await placesOf(to))) return 'the partitions differ'
+export async function findDifference(pair: LinkedPair): Promise<string | undefined> {
+  const { from, to, world } = pair
+  const places = await placesOf(pair, from, true)
+  if (!isDeepStrictEqual(places, await placesOf(pair, to, false))) return 'the partitions differ'
   for (const place of places) {
+    const comparable = isCompacted(pair, place) ? latestOf : (dump: LogDump) => dump
     for (const isolation of ['read_uncommitted', 'read_committed'] as const) {
-      const original = comparable(place, await dumpLog(from, place, isolation))
-      const copy = comparable(place, await dumpLog(to, place, isolation))
-      world.coverage['records compared'] += copy.records.length
-      if (!isDeepStrictEqual(original, copy))
+      // Other features write transactions to their compacted topics, and each replica drops the aborted ones at its own pace.
+      if (isolation === 'read_uncommitted' && comparable === latestOf && place.topic !== COMPACTED.topic) continue
+      const original = comparable(await dumpLog(from, place, isolation))
+      const copy = comparable(await dumpLog(to, place, isolation))
+      world.count('records compared', copy.records.length)
+      if (!isDeepStrictEqual(original, copy)) {
         return `${nameOf(place)}, ${isolation}: ${summary(copy)} instead of ${summary(original)}`
+      }
     }
-    const [original, copy] = [await committedAt(from, GROUP, place), await committedAt(to, GROUP, place)]
-    if (original !== copy) return `${nameOf(place)}: the group is at ${copy} instead of ${original}`
+    for (const group of pair.groups) {
+      const [original, copy] = [await offsetOf(from, group, place), await offsetOf(to, group, place)]
+      if (original !== copy) return `${nameOf(place)}: the group ${group.name} is at ${copy} instead of ${original}`
+    }
   }
   const { end, records } = await dumpLog(to, COMPACTED)
-  world.coverage['offsets compacted'] += end - records.length
+  world.count('offsets compacted', end - records.length)
   return undefined
 }
 
@@ -60,19 +86,20 @@ export function isPrefix(copy: LogDump, original: LogDump): boolean {
 
 /** After a failover, the log is a prefix of the source's followed by abort markers, and has not grown since it was sealed. */
 export async function checkFailedOver(
-  world: LinkWorld,
+  pair: LinkedPair,
   place: TopicPartition,
   { end: sealedAt, copiedEnd }: PartitionLink,
 ): Promise<void> {
-  const { from, to } = world
-  const fail = (text: string): void => world.report('copy-differs', nameOf(place), text)
+  const { from, to } = pair
+  const fail = (text: string): void => pair.report('copy-differs', nameOf(place), text)
   const [copy, stable] = [await dumpLog(to, place), await dumpLog(to, place, 'read_committed')]
   if (copy.end !== sealedAt) fail(`the log ends at ${copy.end}, but was sealed at ${sealedAt}`)
   if (stable.end !== copy.end) fail(`a transaction is still open at offset ${stable.end}`)
-  const committed = (await committedAt(to, GROUP, place)) ?? 0
-  if (committed > copy.end) fail(`the group is at ${committed}, beyond the log end ${copy.end}`)
-  if (place.topic === COMPACTED.topic) return
-  const isData = ({ value }: DumpedRecord): boolean => value !== 'marker'
+  for (const group of pair.groups) {
+    const offset = (await offsetOf(to, group, place)) ?? 0
+    if (offset > copy.end) fail(`the group ${group.name} is at ${offset}, beyond the log end ${copy.end}`)
+  }
+  if (isCompacted(pair, place)) return
   const end = (copy.records.findLast(isData)?.offset ?? -1) + 1
   if (end > copiedEnd) fail(`offset ${end - 1} lies beyond the stored end of the copy`)
   if (!isPrefix({ ...copy, end: copiedEnd }, await dumpLog(from, place)))
@@ -84,14 +111,14 @@ export async function checkFailedOver(
 }
 
 /** A producer with the id and sequence of a copied batch is stored once, also if it retries after a crash. */
-export async function checkSharedProducerId(world: LinkWorld): Promise<void> {
+export async function checkSharedProducerId(pair: LinkedPair): Promise<void> {
   const value = 'of the destination'
   for (let attempt = 0; attempt < 2; attempt++) {
-    if (world.chance.chance(0.5)) world.crash(world.destination, 0)
-    await world.untilServing()
-    await dumpLog(world.to, PLAIN)
-    await writeBatch(world.to, PLAIN, [value], { producer: SHARED_PRODUCER })
+    if (pair.chance.chance(0.5)) pair.crash(pair.destination, 0)
+    await pair.untilServing()
+    await dumpLog(pair.to, PLAIN)
+    await writeBatch(pair.to, PLAIN, [value], { producer: SHARED_PRODUCER })
   }
-  const { length } = (await dumpLog(world.to, PLAIN)).records.filter((record) => record.value === value)
-  if (length !== 1) world.report('record-lost', nameOf(PLAIN), `an acknowledged record is stored ${length} times`)
+  const { length } = (await dumpLog(pair.to, PLAIN)).records.filter((record) => record.value === value)
+  if (length !== 1) pair.report('record-lost', nameOf(PLAIN), `an acknowledged record is stored ${length} times`)
 }

@@ -7,102 +7,124 @@ import { describeLinks } from '../../../../src/link/link-state.ts'
 import { type PromoteOptions, type Promotion, PromotionRefused } from '../../../../src/link/link-types.ts'
 import { failover, promote } from '../../../../src/link/promotion.ts'
 import { commitAt, dumpLog } from '../../../../src/server/testing/linked.ts'
-import { checkFailedOver, checkSharedProducerId, findDifference, isPrefix, nameOf } from './checks.ts'
-import type { LinkPlan } from './plan.ts'
-import { GROUP, PLAIN, type Workload } from './workload.ts'
-import { isExpected, type LinkWorld } from './pair.ts'
+import { checkFailedOver, checkSharedProducerId, findDifference, isPrefix } from './checks.ts'
+import { nameOf } from '../../client/client.ts'
+import { GROUP, type LinkPlan, PLAIN } from './plan.ts'
+import type { Workload } from './workload.ts'
+import { isExpected, type LinkedPair } from './pair.ts'
 
-type Ending = (world: LinkWorld, workload: Workload) => Promise<void>
+type Ending = (
+  pair: LinkedPair,
+  workload: Workload,
+) => {
+  /** Runs while the clients of every feature still write. */
+  underLoad?(): Promise<void>
+  /** Runs when the other features' clients have stopped. */
+  finish(): Promise<void>
+}
 
 /** Longer than a lease, and than the wait for a stale leader. */
 const SETTLE_SECONDS = 45
 
 export const ENDING_RUNS: Readonly<Record<LinkPlan['ending'], Ending>> = {
-  async promote(world, workload) {
-    await expectRefusal(world, () => workload.write(PLAIN))
-    await workload.stop()
-    await untilEqual(world)
-    if (world.chance.chance(0.5)) world.restartLink(world.chance.pick([600, Infinity]))
-    await workload.write(PLAIN)
-    await commitAt(world.from, GROUP, PLAIN, world.chance.below(3))
-    await runUntilDone(world, promote, 40)
-    // A link that is still running must change nothing.
-    await world.sleep(1_500)
-    const difference = await findDifference(world)
-    if (difference !== undefined) world.report('copy-differs', 'after the promotion', difference)
-    await checkSharedProducerId(world)
-  },
+  promote: (pair, workload) => ({
+    underLoad: () => expectRefusal(pair, () => workload.write(PLAIN)),
+    async finish() {
+      await workload.stop()
+      await untilEqual(pair)
+      if (pair.chance.chance(0.5)) pair.restartLink(pair.chance.pick([600, Infinity]))
+      await workload.write(PLAIN)
+      await commitAt(pair.from, GROUP, PLAIN, pair.chance.below(3))
+      await runUntilDone(pair, promote, 40)
+      // A link that is still running must change nothing.
+      await pair.world.sleep(1_500)
+      const difference = await findDifference(pair)
+      if (difference !== undefined) pair.report('copy-differs', 'after the promotion', difference)
+      await checkSharedProducerId(pair)
+    },
+  }),
 
-  async failover(world, workload) {
-    while (!(await describeLinks(world.to)).some(({ name }) => name === PLAIN.topic)) await world.sleep(500)
-    const { promoted, alreadyPromoted, aborted } = await runUntilDone(world, failover, 10)
-    world.coverage['transactions aborted by failover'] += aborted.length
-    await world.sleep(1_500)
-    await workload.stop()
-    const names = new Set([...promoted, ...alreadyPromoted].map(({ name }) => name))
-    for (const { name: topic, partitions } of await describeLinks(world.to)) {
-      if (!names.has(topic)) continue
-      for (const state of partitions.values()) await checkFailedOver(world, { topic, partition: state.index }, state)
+  failover(pair, workload) {
+    const names = new Set<string>()
+    return {
+      async underLoad() {
+        while (!(await describeLinks(pair.to)).some(({ name }) => name === PLAIN.topic)) await pair.world.sleep(500)
+        const { promoted, alreadyPromoted, aborted } = await runUntilDone(pair, failover, 10)
+        pair.world.count('transactions aborted by failover', aborted.length)
+        for (const { name } of [...promoted, ...alreadyPromoted]) names.add(name)
+      },
+      async finish() {
+        await pair.world.sleep(1_500)
+        await workload.stop()
+        for (const { name: topic, partitions } of await describeLinks(pair.to)) {
+          if (!names.has(topic)) continue
+          for (const state of partitions.values()) await checkFailedOver(pair, { topic, partition: state.index }, state)
+        }
+        await checkSharedProducerId(pair)
+      },
     }
-    await checkSharedProducerId(world)
   },
 
-  async truncate(world, workload) {
-    await workload.stop()
-    await untilEqual(world)
-    const putBack = copyDisk(world, world.source.host(1))
-    await replaceHistory(world, workload, async () => {
-      world.source.kill(1)
-      putBack()
-      await world.untilServing()
-    })
-  },
+  truncate: (pair, workload) => ({
+    async finish() {
+      await workload.stop()
+      await untilEqual(pair)
+      const putBack = copyDisk(pair, pair.source.host(1))
+      await replaceHistory(pair, workload, async () => {
+        pair.source.crash(1, 'kill', 0)
+        putBack()
+        await pair.untilServing()
+      })
+    },
+  }),
 
-  async recreate(world, workload) {
-    await workload.stop()
-    await untilEqual(world)
-    await replaceHistory(world, workload, async () => {
-      await deleteTopic(world.from, PLAIN.topic)
-      await createTopic(world.from, { name: PLAIN.topic, partitions: 1 })
-      await world.sleep(1_200)
-    })
-  },
+  recreate: (pair, workload) => ({
+    async finish() {
+      await workload.stop()
+      await untilEqual(pair)
+      await replaceHistory(pair, workload, async () => {
+        await deleteTopic(pair.from, PLAIN.topic)
+        await createTopic(pair.from, { name: PLAIN.topic, partitions: 1 })
+        await pair.world.sleep(1_200)
+      })
+    },
+  }),
 }
 
-async function untilEqual(world: LinkWorld): Promise<void> {
+async function untilEqual(pair: LinkedPair): Promise<void> {
   let difference: string | undefined
   for (let seconds = 0; seconds < SETTLE_SECONDS; seconds += 2) {
-    await world.sleep(2_000)
-    difference = await findDifference(world)
+    await pair.world.sleep(2_000)
+    difference = await findDifference(pair)
     if (difference === undefined) return
   }
-  world.report('copy-differs', 'while linked', difference!)
+  pair.report('copy-differs', 'while linked', difference!)
 }
 
-async function expectRefusal(world: LinkWorld, beforeRelease = () => Promise.resolve()): Promise<void> {
-  const options = world.process(Infinity, () => undefined)
+async function expectRefusal(pair: LinkedPair, beforeRelease = () => Promise.resolve()): Promise<void> {
+  const options = pair.process(Infinity, () => undefined)
   try {
     await promote({ ...options, beforeRelease, quietMs: 0, includesTopic: (name) => name === PLAIN.topic })
-    world.report('copy-differs', nameOf(PLAIN), 'it was promoted although the source has other records')
+    pair.report('copy-differs', nameOf(PLAIN), 'it was promoted although the source has other records')
   } catch (error) {
     if (!isExpected(error)) throw error
-    if (error instanceof PromotionRefused) world.coverage['promotions refused'] += 1
+    if (error instanceof PromotionRefused) pair.world.count('promotions refused')
   }
   options.host.kill()
 }
 
 /** Repeats the command as an operator would. In the first runs, it or a node dies at one of its first `steps` requests. */
 async function runUntilDone(
-  world: LinkWorld,
+  pair: LinkedPair,
   command: (options: PromoteOptions) => Promise<Promotion>,
   steps: number,
 ): Promise<Promotion> {
-  const { chance, coverage } = world
+  const { chance } = pair
   for (let strikes = chance.between(0, 4); ; strikes--) {
     const killed = Promise.withResolvers<string>()
-    const options = world.process(strikes > 0 ? chance.between(1, steps) : Infinity, () => {
-      if (chance.chance(0.4)) return world.crash(chance.pick([world.source, world.destination]), chance.below(2_000))
-      coverage['promotions killed'] += 1
+    const options = pair.process(strikes > 0 ? chance.between(1, steps) : Infinity, () => {
+      if (chance.chance(0.4)) return pair.crash(chance.pick([pair.source, pair.destination]), chance.below(2_000))
+      pair.world.count('promotions killed')
       killed.resolve('killed')
     })
     const outcome = await Promise.race([command(options), killed.promise]).catch((error: unknown) => {
@@ -110,46 +132,46 @@ async function runUntilDone(
       return error instanceof PromotionRefused ? JSON.stringify(error.obstacles) : String(error)
     })
     options.host.kill()
-    world.note(`${command.name}: ${typeof outcome === 'string' ? outcome : 'done'}`)
-    await world.untilServing()
+    pair.world.note(`${command.name}: ${typeof outcome === 'string' ? outcome : 'done'}`)
+    await pair.untilServing()
     if (typeof outcome !== 'string') return outcome
-    if ((await describeLinks(world.to)).some(({ phase }) => phase === LinkPhase.promoting))
-      coverage['promotions resumed'] += 1
+    if ((await describeLinks(pair.to)).some(({ phase }) => phase === LinkPhase.promoting))
+      pair.world.count('promotions resumed')
   }
 }
 
 /** The source loses records that were copied, and gets others. The partition must stop, and keep exactly what it had. */
-async function replaceHistory(world: LinkWorld, workload: Workload, lose: () => Promise<void>): Promise<void> {
-  const { from, to, chance } = world
+async function replaceHistory(pair: LinkedPair, workload: Workload, lose: () => Promise<void>): Promise<void> {
+  const { from, to, chance } = pair
   await workload.write(PLAIN, 2)
   const original = await dumpLog(from, PLAIN)
-  while ((await dumpLog(to, PLAIN)).end < original.end) await world.sleep(50)
+  while ((await dumpLog(to, PLAIN)).end < original.end) await pair.world.sleep(50)
   const isLinkDown = chance.chance(0.7)
-  if (isLinkDown) world.restartLink(Infinity)
+  if (isLinkDown) pair.restartLink(Infinity)
   await lose()
   // The new batches end where the old ones did, so offsets alone reveal nothing.
   const missing = original.end - (await dumpLog(from, PLAIN)).end
   for (const count of [missing, 1].slice(0, chance.pick([0, 1, 2, 2, 2]))) await workload.write(PLAIN, count)
-  if (chance.chance(0.5)) await expectRefusal(world)
-  if (isLinkDown) world.restartLink(0)
+  if (chance.chance(0.5)) await expectRefusal(pair)
+  if (isLinkDown) pair.restartLink(0)
   let stopped: string | null | undefined
   for (let seconds = 0; seconds < SETTLE_SECONDS && stopped?.includes('Nothing was deleted') !== true; seconds++) {
-    await world.sleep(1_000)
+    await pair.world.sleep(1_000)
     stopped = (await describeLinks(to)).find(({ name }) => name === PLAIN.topic)?.partitions.get(0)?.stopped
   }
-  world.note(`stopped: ${stopped}`)
-  if (typeof stopped === 'string') world.coverage['partitions stopped'] += 1
-  else world.report('divergence-missed', nameOf(PLAIN), 'the partition did not stop')
-  world.restartLink(0)
-  await world.sleep(1_500)
+  pair.world.note(`stopped: ${stopped}`)
+  if (typeof stopped === 'string') pair.world.count('partitions stopped')
+  else pair.report('divergence-missed', nameOf(PLAIN), 'the partition did not stop')
+  pair.restartLink(0)
+  await pair.world.sleep(1_500)
   const copy = await dumpLog(to, PLAIN)
   if (copy.start > 0 || !isPrefix(copy, original) || !isPrefix(original, copy)) {
-    world.report('divergence-missed', nameOf(PLAIN), 'the copy has changed')
+    pair.report('divergence-missed', nameOf(PLAIN), 'the copy has changed')
   }
 }
 
 /** Returns what replaces the host's disk by its present contents. */
-function copyDisk(world: LinkWorld, host: SimHost): () => void {
+function copyDisk(pair: LinkedPair, host: SimHost): () => void {
   const contents = Array.from(host.files.files(), ({ path, file }) => {
     const bytes = new Uint8Array(file.bytes)
     file.read(bytes, 0)
@@ -164,6 +186,6 @@ function copyDisk(world: LinkWorld, host: SimHost): () => void {
       file.write(bytes, 0)
       files.grew(file, bytes.length)
     }
-    files.cutPower('keep', world.chance)
+    files.cutPower('keep', pair.chance)
   }
 }

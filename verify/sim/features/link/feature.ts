@@ -1,64 +1,69 @@
-// Runs one seed of the link simulation: a link follows a busy source while it and the nodes of both clusters fail, and then an ending.
+// A cluster link follows a busy source while the link and the nodes of both clusters fail, and the seed ends with a promotion, a failover
+// or a source that diverges. The source is the main cluster if there is one, and the link then copies the other features' topics too.
 
-import { Simulation } from '../../../../src/env/sim/simulation.ts'
 import { describeLinks } from '../../../../src/link/link-state.ts'
+import type { Feature } from '../../world/feature.ts'
 import { textOf } from '../../world/problems.ts'
-import type { SeedOptions, SeedResult } from '../../runner/summary.ts'
+import { LINK_BUGS } from './bugs.ts'
 import { ENDING_RUNS } from './endings.ts'
-import { type LinkFault, planLink } from './plan.ts'
+import { LinkedPair } from './pair.ts'
+import { planLink, planLinkOfMainCluster } from './plan.ts'
 import { Workload } from './workload.ts'
-import { LinkWorld } from './pair.ts'
 
-const SEED_MS_MAX = 240_000
+const ENDING_MS_MAX = 220_000
 
-export async function runLinkSeed({ seed, log, bug, nodes, without }: SeedOptions): Promise<SeedResult> {
-  const simulation = new Simulation(seed, log === undefined ? {} : { log })
-  const plan = planLink(simulation.chance.split('plan'), nodes, bug?.linkNeeds)
-  const world = new LinkWorld(simulation, plan)
-  const planned = plan.faults.filter(({ index }) => without?.has(index) !== true)
-  const undo = bug?.plant?.(simulation.chance.split('bug'))
-  let isOver = false
-  play(world, planned).then(
-    () => (isOver = true),
-    (error: unknown) => world.report('client-failed', 'the scenario', textOf(error)),
-  )
-  const until = (): boolean => isOver || world.problems.length > 0
-  try {
-    await simulation.run({ untilMs: SEED_MS_MAX, until })
-    if (!until()) world.report('stuck', plan.ending, `last: ${world.story.at(-1)}`)
-  } catch (error) {
-    world.report('node-failed', 'the simulation', textOf(error))
-  }
-  undo?.()
-  const { problems, story, coverage, starts, acknowledged, processes: operations } = world
-  return {
-    seed,
-    planned,
-    problems,
-    story,
-    coverage,
-    starts,
-    acknowledged,
-    operations,
-    faults: planned.length,
-    traceHash: simulation.traceHash,
-    virtualMs: simulation.nowMs,
-  }
-}
-
-async function play(world: LinkWorld, faults: readonly LinkFault[]): Promise<void> {
-  const { plan } = world
-  world.note(JSON.stringify({ ...plan, faults: faults.length }))
-  world.supervise()
-  await world.untilServing()
-  const workload = new Workload(world)
-  await workload.start()
-  world.restartLink(world.chance.below(3_000))
-  await Promise.all(faults.map((fault) => world.inject(fault)))
-  await world.untilServing()
-  world.note(`the ending begins: ${plan.ending}`)
-  await ENDING_RUNS[plan.ending](world, workload)
-  for (const { partitions } of await describeLinks(world.to)) {
-    for (const { missed } of partitions.values()) world.coverage['offsets missed'] += missed
-  }
+export const link: Feature = {
+  name: 'link',
+  bugs: LINK_BUGS,
+  isStandalone: true,
+  counters: [
+    'links killed',
+    'promotions killed',
+    'promotions refused',
+    'promotions resumed',
+    'transactions aborted by failover',
+    'records compared',
+    'offsets compacted',
+  ],
+  create(world) {
+    const { simulation, spec } = world
+    const plan = world.hasCluster
+      ? planLinkOfMainCluster(simulation.chance.split('link plan'), world.plan.durationMs, spec.needs)
+      : planLink(simulation.chance.split('plan'), spec.nodes, spec.needs)
+    const faults = world.keep(plan.faults)
+    const pair = new LinkedPair(world, plan)
+    const workload = new Workload(pair)
+    const ending = ENDING_RUNS[plan.ending](pair, workload)
+    const guarded = (work: Promise<unknown>): Promise<unknown> =>
+      work.catch((error: unknown) => pair.report('client-failed', 'the scenario', textOf(error)))
+    const stage = (work: () => Promise<unknown>) => () =>
+      world.stage(guarded(pair.untilServing().then(work)), plan.ending, ENDING_MS_MAX)
+    world.featureFaults += faults.length
+    // Only the longer timeline and the endings of a source of its own reach these.
+    if (!world.hasCluster) for (const name of ['offsets missed', 'partitions stopped']) world.count(name, 0)
+    return {
+      setUp() {
+        world.note(JSON.stringify({ ...plan, faults: faults.length }))
+        pair.supervise()
+        return guarded(pair.untilServing().then(() => workload.createTopics()))
+      },
+      start() {
+        workload.start()
+        pair.restartLink(pair.chance.below(plan.firstStartMsMax))
+      },
+      disturb: () => Promise.all(faults.map((fault) => pair.inject(fault))),
+      heal: stage(async () => {
+        world.note(`the ending begins: ${plan.ending}`)
+        await ending.underLoad?.()
+      }),
+      // The other features' checks cut the power, after which these clients would wait for their timeouts.
+      ...(world.hasCluster && { recover: stage(() => workload.stop()) }),
+      check: stage(async () => {
+        await ending.finish()
+        for (const { partitions } of await describeLinks(pair.to)) {
+          for (const { missed } of partitions.values()) if (missed > 0) world.count('offsets missed', missed)
+        }
+      }),
+    }
+  },
 }

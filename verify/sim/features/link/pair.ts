@@ -1,23 +1,25 @@
-// The two clusters of one seed of the link simulation, the processes between them, and the findings.
+// The source and the destination of a link, and the link processes between them.
 
 import { ClientError, KafkaError, RequestError } from '../../../../src/client/client-error.ts'
 import type { Cluster, TopicInfo } from '../../../../src/client/cluster.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { SimHost } from '../../../../src/env/sim/sim-host.ts'
-import type { Simulation } from '../../../../src/env/sim/simulation.ts'
 import { LinkRun } from '../../../../src/link/link-run.ts'
 import { LinkError, type PromoteOptions } from '../../../../src/link/link-types.ts'
 import { ZERO_UUID } from '../../../../src/protocol/schema.ts'
 import { linkOptions } from '../../../../src/server/testing/linked.ts'
-import { SimCluster } from '../../../../src/server/testing/sim-cluster.ts'
 import { SMALL_INTERNAL_TOPICS } from '../../../../src/server/testing/transaction-script.ts'
-import { type Problem, type ProblemName, textOf } from '../../world/problems.ts'
-import type { LinkFault, LinkPlan } from './plan.ts'
+import { bucketConfig } from '../../cluster/bucket.ts'
+import type { ClusterHandle } from '../../cluster/handle.ts'
+import { SideCluster, SUPERVISE_MS } from '../../cluster/side-cluster.ts'
+import type { FeatureGroup } from '../../world/feature.ts'
+import { type ProblemName, textOf } from '../../world/problems.ts'
+import type { World } from '../../world/world.ts'
+import { GROUP, type LinkFault, type LinkPlan, TOPICS } from './plan.ts'
 
 const CLIENT = { requestTimeoutMs: 3_000 }
-const SUPERVISE_MS = 100
 /** Segments are written at once, so that compaction finds them sealed. */
-const BOUNDS = { storage: { directBytesMin: 1 } }
+const STORAGE = { directBytesMin: 1 }
 const CONFIG = {
   ...SMALL_INTERNAL_TOPICS,
   'log.segment.bytes': '4096',
@@ -30,109 +32,70 @@ const CONFIG = {
 export const isExpected = (error: unknown): boolean =>
   [KafkaError, RequestError, ClientError, LinkError].some((type) => error instanceof type)
 
-export class LinkWorld {
-  readonly simulation: Simulation
+export class LinkedPair {
+  readonly world: World
   readonly plan: LinkPlan
   readonly chance: Prng
-  readonly source: SimCluster
-  readonly destination: SimCluster
+  readonly source: ClusterHandle
+  readonly destination: ClusterHandle
+  /** Clients of the source and of the destination. */
   readonly from: Cluster
   readonly to: Cluster
-  readonly problems: Problem[] = []
-  readonly story: string[] = []
-  readonly coverage = {
-    'links killed': 0,
-    'promotions killed': 0,
-    'promotions refused': 0,
-    'promotions resumed': 0,
-
-    'transactions aborted by failover': 0,
-    'offsets missed': 0,
-    'partitions stopped': 0,
-    'records compared': 0,
-    'offsets compacted': 0,
-  }
-  starts = 0
-  processes = 0
-  acknowledged = 0
+  readonly #sideClusters: SideCluster[] = []
+  #processes = 0
   #links: SimHost[] = []
   #linkDueMs = Infinity
-  readonly #restartAtMs = new Map<SimHost, number>()
 
-  constructor(simulation: Simulation, plan: LinkPlan) {
-    this.simulation = simulation
+  constructor(world: World, plan: LinkPlan) {
+    this.world = world
     this.plan = plan
-    this.chance = simulation.chance.split('link')
-    this.source = SimCluster.off({
-      simulation,
-      hostPrefix: 'source',
-      nodes: plan.sourceNodes,
-      config: CONFIG,
-      bounds: BOUNDS,
-    })
-    this.destination = SimCluster.off({
-      simulation,
-      hostPrefix: 'destination',
-      nodes: plan.destinationNodes,
-      config: CONFIG,
-      bounds: BOUNDS,
-    })
-    const env = simulation.host('program').boot()
+    this.chance = world.simulation.chance.split('link')
+    this.source = world.hasCluster ? world.cluster : this.#addCluster('source', plan.sourceNodes)
+    this.destination = this.#addCluster('destination', plan.destinationNodes)
+    const env = world.simulation.host('program').boot()
     this.from = this.source.client(env, CLIENT)
     this.to = this.destination.client(env, CLIENT)
+    for (const name of TOPICS) world.claimedTopics.add(name)
   }
 
-  note(text: string): void {
-    this.simulation.trace(text)
-    this.story.push(`${this.simulation.nowMs.toFixed(0)} ms: ${text}`)
+  /** The groups whose offsets are copied and compared. */
+  get groups(): readonly FeatureGroup[] {
+    return [{ name: GROUP, kind: 'consumer' }, ...this.world.groups]
   }
+
+  /** The link's own topics, and those that other features have declared. */
+  readonly includesTopic = (name: string): boolean =>
+    TOPICS.includes(name) || this.world.topics.some((topic) => topic.name === name)
 
   report(name: ProblemName, where: string, text: string): void {
-    this.note(`FOUND ${name}: ${where}`)
-    this.problems.push({ name, where, text })
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.simulation.after(ms, resolve))
+    this.world.report({ name, where, text })
   }
 
   /** Starts, and from then on restarts, the nodes and the link. */
   supervise(): void {
-    const { nowMs } = this.simulation
-    for (const cluster of [this.source, this.destination]) {
-      for (const id of cluster.ids) {
-        const host = cluster.host(id)
-        for (const text of host.fatals.splice(0)) this.report('node-failed', host.name, text)
-        if (host.alive || nowMs < (this.#restartAtMs.get(host) ?? 0)) continue
-        this.starts += 1
-        cluster.begin(id).catch((error: unknown) => this.report('node-failed', host.name, textOf(error)))
-      }
-    }
-    if (this.#links.length === 0 && nowMs >= this.#linkDueMs) this.#startLink()
-    this.simulation.after(SUPERVISE_MS, () => this.supervise())
+    for (const cluster of this.#sideClusters) cluster.supervise()
+    if (this.#links.length === 0 && this.world.nowMs >= this.#linkDueMs) this.#startLink()
+    this.world.simulation.after(SUPERVISE_MS, () => this.supervise())
   }
 
-  async untilServing(): Promise<void> {
-    while ([this.source, this.destination].some(({ up, ids }) => up.length < ids.length)) await this.sleep(SUPERVISE_MS)
+  untilServing(): Promise<void> {
+    return this.world.until(() => this.source.isServing && this.destination.isServing, SUPERVISE_MS)
   }
 
-  crash(cluster: SimCluster, downMs: number): void {
-    const id = this.chance.pick(cluster.ids)
-    if (this.chance.chance(0.5)) cluster.host(id).powerCut()
-    cluster.kill(id)
-    this.#restartAtMs.set(cluster.host(id), this.simulation.nowMs + downMs)
+  crash(cluster: ClusterHandle, downMs: number): void {
+    cluster.crash(this.chance.pick(cluster.ids), this.chance.chance(0.5) ? 'cut' : 'kill', downMs)
   }
 
   /** Kills every link, and starts one after this time. */
   restartLink(afterMs: number): void {
-    this.coverage['links killed'] += this.#links.length
+    this.world.count('links killed', this.#links.length)
     for (const host of this.#links.splice(0)) host.kill()
-    this.#linkDueMs = this.simulation.nowMs + afterMs
+    this.#linkDueMs = this.world.nowMs + afterMs
   }
 
   async inject({ name, atMs, forMs }: LinkFault): Promise<void> {
-    await this.sleep(atMs)
-    this.note(`${name} for ${forMs} ms`)
+    await this.world.sleep(atMs)
+    this.world.note(`${name} for ${forMs} ms`)
     const cluster = name.endsWith('source') ? this.source : this.destination
     if (name === 'kill-link') this.restartLink(forMs)
     else if (name === 'second-link') this.#startLink()
@@ -143,7 +106,7 @@ export class LinkWorld {
 
   /** A new process. `strike` is called while its `step`th request to the destination is in flight. */
   process(step: number, strike: () => void): PromoteOptions & { readonly host: SimHost } {
-    const host = this.simulation.host(`link-${++this.processes}`)
+    const host = this.world.simulation.host(`link-${++this.#processes}`)
     const env = host.boot()
     const [source, destination] = [this.source.client(env, CLIENT), this.destination.client(env, CLIENT)]
     if (!this.plan.hasTopicIds) hideTopicIds(source)
@@ -153,7 +116,22 @@ export class LinkWorld {
       if (++requests === step) env.timers.after(this.chance.below(4), strike)
       return connectionTo(...args)
     }
-    return { ...linkOptions(env, source, destination), host }
+    this.world.operations += 1
+    const includesGroup = (groupId: string): boolean => this.groups.some(({ name }) => name === groupId)
+    return { ...linkOptions(env, source, destination), includesTopic: this.includesTopic, includesGroup, host }
+  }
+
+  /** The copies of tiered topics are tiered too. */
+  #addCluster(hostPrefix: string, nodes: number): SideCluster {
+    const { tiering } = this.world.plan
+    const cluster = new SideCluster(this.world, {
+      hostPrefix,
+      nodes,
+      config: { ...(tiering && bucketConfig(tiering)), ...CONFIG },
+      bounds: { storage: STORAGE, ...(tiering && { tiering: tiering.bounds }) },
+    })
+    this.#sideClusters.push(cluster)
+    return cluster
   }
 
   #startLink(): void {
@@ -169,27 +147,19 @@ export class LinkWorld {
   async #freezeLink(forMs: number): Promise<void> {
     const frozen = this.#links.pop()
     frozen?.pause()
-    await this.sleep(forMs)
+    await this.world.sleep(forMs)
     frozen?.resume()
     if (frozen !== undefined) this.#links.push(frozen)
   }
 
   /** Clients still reach the node, which does not know that it was replaced. */
-  async #isolate(cluster: SimCluster, forMs: number): Promise<void> {
-    const { network } = this.simulation
+  async #isolate(cluster: ClusterHandle, forMs: number): Promise<void> {
+    const { network } = this.world.simulation
     const names = cluster.ids.map((id) => cluster.host(id).name)
     const one = this.chance.pick(names)
-    const pairs = names
-      .filter((name) => name !== one)
-      .flatMap(
-        (name) =>
-          [
-            [one, name],
-            [name, one],
-          ] as const,
-      )
+    const pairs = names.filter((name) => name !== one).flatMap((name) => [[one, name] as const, [name, one] as const])
     for (const [a, b] of pairs) network.block(a, b)
-    await this.sleep(forMs)
+    await this.world.sleep(forMs)
     for (const [a, b] of pairs) network.unblock(a, b)
   }
 }

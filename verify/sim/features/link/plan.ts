@@ -1,9 +1,18 @@
-// What a seed of the link simulation decides in advance.
+// What a seed decides in advance for the link, and the link's own topics and group.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 
-export const TIMELINE_MS = 10_000
+export const PLAIN = { topic: 'plain', partition: 0 }
+export const TRIMMED = { topic: 'trimmed', partition: 0 }
+export const COMPACTED = { topic: 'compacted', partition: 0 }
+/** It is created, and grows, while the link runs. */
+export const ADDED_TOPIC = 'added'
+export const TOPICS = [PLAIN.topic, TRIMMED.topic, COMPACTED.topic, ADDED_TOPIC]
+export const GROUP = 'copiers'
 
+const TIMELINE_MS = 10_000
+/** Above the indexes of the main cluster's faults. */
+const SHARED_FAULTS_FROM = 5_000
 const ENDINGS = ['promote', 'promote', 'failover', 'failover', 'truncate', 'recreate'] as const
 const FAULTS = [
   'kill-link',
@@ -30,13 +39,15 @@ export interface LinkFault {
 }
 
 export interface LinkPlan extends Required<LinkConditions> {
+  /** 0: the source is the main cluster. */
   readonly sourceNodes: number
   readonly destinationNodes: number
   readonly bytesPerSecondMax: number | undefined
+  readonly firstStartMsMax: number
   readonly faults: readonly LinkFault[]
 }
 
-export function planLink(chance: Prng, nodes: number | undefined, given: LinkConditions = {}): LinkPlan {
+export function planLink(chance: Prng, nodes: number | undefined, given: LinkConditions): LinkPlan {
   const { ending = chance.pick(ENDINGS), hasTopicIds = chance.chance(0.6) } = given
   return {
     ending,
@@ -45,11 +56,32 @@ export function planLink(chance: Prng, nodes: number | undefined, given: LinkCon
     sourceNodes: ending === 'truncate' ? 1 : (nodes ?? chance.pick([1, 3])),
     destinationNodes: nodes ?? chance.pick([1, 3, 3]),
     bytesPerSecondMax: chance.chance(0.3) ? 8_000 : undefined,
+    firstStartMsMax: 3_000,
     faults: Array.from({ length: chance.between(3, 10) }, (_, index) => ({
       index,
       name: chance.pick(FAULTS),
       atMs: chance.between(0, TIMELINE_MS),
       forMs: chance.between(50, 2_500),
+    })),
+  }
+}
+
+/** The main cluster has faults of its own, and must keep its records, so the seed ends with a promotion or a failover. */
+export function planLinkOfMainCluster(chance: Prng, durationMs: number, given: LinkConditions): LinkPlan {
+  const { ending = chance.pick(['promote', 'failover'] as const), hasTopicIds = chance.chance(0.6) } = given
+  if (ending === 'truncate') throw new Error('only the profile "link" can truncate its source')
+  return {
+    ending,
+    hasTopicIds,
+    sourceNodes: 0,
+    destinationNodes: chance.pick([1, 1, 1, 3]),
+    bytesPerSecondMax: undefined,
+    firstStartMsMax: 1_000,
+    faults: Array.from({ length: chance.between(1, 3) }, (_, i) => ({
+      index: SHARED_FAULTS_FROM + i,
+      name: chance.pick(FAULTS.filter((name) => !name.endsWith('source'))),
+      atMs: chance.between(0, durationMs - 500),
+      forMs: chance.between(50, 1_000),
     })),
   }
 }

@@ -92,8 +92,7 @@ const OF_VOTERS: readonly MembershipBug[] = [
     name: 'joint-epoch-not-committed',
     what: 'any winner whose log ends in a joint epoch finishes the change',
     foundAs: 'illegal-change',
-    needs: { faults: ['kill-leader'], syncSlowness: 20 },
-    steps: ['joint epoch begun'],
+    needs: { faults: ['kill-leader'], syncSlowness: 20, moments: ['joint epoch begun'] },
     plant: () => beginsWith((ended, planned) => (ended.isJoint ? ended.final : planned)),
   },
   {
@@ -115,17 +114,14 @@ const OF_VOTERS: readonly MembershipBug[] = [
     name: 'reset-without-floor',
     what: 'a log reset sets no floor',
     foundAs: 'floor-lost',
-    needs: { faults: ['long-down'] },
-    scenario: 'replace',
-    steps: ['final epoch committed'],
-    compactsEagerly: true,
+    needs: { faults: ['long-down'], scenario: 'replace', moments: ['final epoch committed'], compactsEagerly: true },
     plant: () => replace(Replica.prototype, 'raiseFloor', () => {}),
   },
   {
     name: 'healed-by-a-majority',
     what: 'a suspect is healed before every other voter has confirmed the term',
     foundAs: 'healed-too-early',
-    scenario: 'damage',
+    needs: { scenario: 'damage' },
     plant: () => replace(ProgressTracker.prototype, 'hasSeenAllVoters', () => true),
   },
   {
@@ -188,8 +184,7 @@ const OF_REPLICAS: readonly MembershipBug[] = [
     name: 'damaged-directory-trusted',
     what: 'a directory that may have lost replicas creates them again as intact voters',
     foundAs: 'vote-forgotten',
-    scenario: 'damage',
-    needs: { damages: ['new-disk'] },
+    needs: { damages: ['new-disk'], scenario: 'damage' },
     plant: () =>
       replace(MultiRaft.prototype, 'open', async (self, original, args) => {
         if (args[0].id !== METADATA_LOG_ID && self.store.suspect) await self.store.trust()
@@ -231,7 +226,7 @@ const OF_NODES: readonly MembershipBug[] = [
     name: 'unknown-members-refused',
     what: 'a node that was away never learns of the members that joined meanwhile',
     foundAs: 'change-stuck',
-    scenario: 'away',
+    needs: { scenario: 'away' },
     plant: () =>
       replace(ClusterNode.prototype, 'peerStates', (_self, original) =>
         original().map((state) => ({ ...state, mismatch: undefined })),
@@ -241,8 +236,7 @@ const OF_NODES: readonly MembershipBug[] = [
     name: 'join-forgets-replaced-disks',
     what: 'a joining node is not told which directories were replaced',
     foundAs: 'change-stuck',
-    scenario: 'damage',
-    needs: { damages: ['new-disk'] },
+    needs: { damages: ['new-disk'], scenario: 'damage' },
     plant: () =>
       replace(Admission.prototype, 'admit', async (_self, original, args) => {
         const response = await original(...args)
@@ -253,7 +247,7 @@ const OF_NODES: readonly MembershipBug[] = [
     name: 'join-from-member-address',
     what: "an empty directory on a member's host is admitted as another node",
     foundAs: 'wrong-member',
-    scenario: 'replace',
+    needs: { scenario: 'replace' },
     plant: () =>
       replace(Admission.prototype, 'admit', (_self, original, [directoryId, request]) => {
         const isFounder = /^node-[123]$/.test(request.address.host)
@@ -265,11 +259,11 @@ const OF_NODES: readonly MembershipBug[] = [
     name: 'founds-without-listening',
     what: 'an empty sole founder founds a cluster before the members of its old one can call',
     foundAs: 'vote-forgotten',
-    scenario: 'grow',
+    needs: { scenario: 'grow' },
     plant: () => replaceGetter(FoundingDelay.prototype, 'isOver', () => true),
   },
 ]
 
 export const MEMBERSHIP_BUGS: readonly MembershipBug[] = [...OF_VOTERS, ...OF_REPLICAS, ...OF_NODES].map((bug) => {
-  return { scenario: 'reassign', ...bug, mode: 'membership' }
+  return { ...bug, needs: { scenario: 'reassign', ...bug.needs } }
 })

@@ -6,19 +6,15 @@ import { METADATA_LOG_ID, type MetadataImage } from '../../../../src/controller/
 import { membershipOf, nodeIdsOf } from '../../../../src/controller/reassignment/membership.ts'
 import type { ObservedGroup } from '../../../../src/replication/observer.ts'
 import { at } from '../../invariants/raft.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 import { isSame, type Sets, sorted, textOfSets } from './voter-history.ts'
 
 type Replicas = readonly { readonly node: number; readonly group: ObservedGroup }[]
 
-export function isAlive({ rig }: WorkloadWorld): (node: number, start: number) => boolean {
-  return (node, start) => rig.machines[node - 1]?.runs(start) === true
-}
-
 /** What has not settled; undefined: everything has. */
-export function unsettled(world: WorkloadWorld): string | undefined {
+export function unsettled(world: World): string | undefined {
   const image = world.invariants.image!
-  const { nodes } = world.rig
+  const { nodes } = world.cluster
   const down = nodes.find(({ isUp }) => !isUp)
   if (down !== undefined) return `node ${down.id} is not up`
   const members = sorted([[...image.members.keys()]])
@@ -27,7 +23,7 @@ export function unsettled(world: WorkloadWorld): string | undefined {
   if (moving !== undefined) return `${moving} is being reassigned`
   if (image.metadataGroup?.reassignment !== undefined) return 'the metadata voters are changing'
   const recorded = recordedVoters(image)
-  for (const { id, replicas } of world.invariants.replicas(isAlive(world))) {
+  for (const { id, replicas } of world.invariants.replicas(world.cluster.isAlive)) {
     const voters = recorded.get(id)
     const holders = id === METADATA_LOG_ID ? members : voters
     const text = holders && unsettledGroup(replicas, holders, voters)
@@ -70,10 +66,10 @@ function unsettledGroup(replicas: Replicas, holders: Sets, voters: Sets | undefi
 }
 
 /** Each machine is admitted once, under its own number. */
-export function checkMembers(world: WorkloadWorld): void {
+export function checkMembers(world: World): void {
   const { image } = world.invariants
   for (const { nodeId, raft } of image?.members.values() ?? []) {
-    const machine = world.rig.machines.find(({ id }) => asNodeId(id) === nodeId)
+    const machine = world.cluster.machines.find(({ id }) => asNodeId(id) === nodeId)
     if (machine !== undefined && (raft?.startsWith(`${machine.host.name}:`) ?? true)) continue
     world.report({ name: 'wrong-member', where: `node ${nodeId}`, text: `it was admitted at ${raft}` })
   }

@@ -5,14 +5,18 @@ import { groupOf } from '../../../../src/controller/reassignment/groups.ts'
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import { at } from '../../invariants/raft.ts'
 import { replace } from '../../world/replace.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 import type { QuorumWatch } from './quorum-watch.ts'
 import { isMember } from './voter-history.ts'
+import { METADATA_LOG_ID } from '../../../../src/controller/metadata/metadata-image.ts'
+import { tieredPartitionOf } from '../../../../src/tiering/object-names.ts'
 
-/** No topic is deleted in this simulation, so every deletion needs the proof. Returns what ends the watch. */
-export function watchDeletions(world: WorkloadWorld, watch: QuorumWatch): (() => void)[] {
+/** Returns what ends the watch. */
+export function watchDeletions(world: World, watch: QuorumWatch): (() => void)[] {
   const check = (node: number, id: LogId): void => {
     const { invariants } = world
+    // The topic was deleted, or belongs to a side cluster.
+    if (id !== METADATA_LOG_ID && !invariants.image!.topicsById.has(tieredPartitionOf(id).topicId)) return
     const end = watch.endOf(id, node)
     const recorded = groupOf(invariants.image!, id)?.epoch ?? -1
     const committed = [...(watch.historyOf(id)?.lineage(invariants.commitOf(id).epoch) ?? [])]

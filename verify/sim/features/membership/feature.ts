@@ -1,20 +1,19 @@
-// The membership simulation: nodes join and leave and partitions move, under the clients, faults and checks of the transaction simulation.
+// Membership changes: an operator adds and removes nodes and moves partitions, while the invariants of voter changes are checked.
 
 import { RaftGroup } from '../../../../src/replication/group/group.ts'
 import { replace } from '../../world/replace.ts'
-import type { SeedOptions, SeedResult } from '../../runner/summary.ts'
-import { forbidOrphans } from '../transactions/marker-faults.ts'
-import { transactionNeeds, TransactionWorkload } from '../transactions/feature.ts'
-import { runWorkload, STAGE_MS_MAX, type Workload } from '../../world/feature.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import type { World } from '../../world/world.ts'
 import { watchDeletions } from './deletions.ts'
 import { watchKeptTombstones } from './kept-tombstones.ts'
 import { killedAt, PROBE } from './new-replica-dies.ts'
 import { Operator } from './operator.ts'
-import { MOVE_STEPS, planMembership, type Scenario, scenarioOf } from './plan.ts'
+import { MOVE_STEPS, planMembership, type Scenario, scenarioOf, wantedFor } from './plan.ts'
 import { QuorumWatch } from './quorum-watch.ts'
 import { SCENARIO_PLAYS } from './scenarios.ts'
-import { checkMembers, isAlive, unsettled } from './convergence.ts'
+import { checkMembers, unsettled } from './convergence.ts'
+import { MEMBERSHIP_BUGS } from './bugs.ts'
+import type { Problem } from '../../world/problems.ts'
 
 const CHECK_MS = 100
 /** A scenario may have several joins and removals left when the faults end. */
@@ -22,30 +21,49 @@ const CHANGES_MS_MAX = 30_000
 /** How long after the faults the clients wait for a scenario. The last power cut must not hit the one that measures a pause. */
 const BUSY_MS_MAX: Partial<Record<Scenario, number>> = { 'new-replica-dies': 15_000 }
 
-const COUNTERS = [
-  ...['joins', 'single nodes grown to three', 'failed mounts', 'returns to unknown members'],
-  ...['removed live nodes', 'removed dead nodes', 'removed founders', 'removed controllers'],
-  ...['cancelled removals', 'reassignments', 'cancelled reassignments', 'retargeted reassignments'],
-  ...['changed replication factors', 'voter changes', 'repeated joint epochs', 'deleted replicas'],
-  ...['healings after a voter change', 'trims after a voter change', 'log resets below a held commit'],
-  ...['balanced clusters', 'reassignments tried below the level', 'failed mounts of a sole founder'],
+export const membership: Feature = {
+  name: 'membership',
+  bugs: MEMBERSHIP_BUGS,
+  releases: 'recent',
+  moments: [...MOVE_STEPS, ...MOVE_STEPS, 'replica deleted', 'end', 'produce done'],
+  counters: [
+    'reassignments',
+    'cancelled reassignments',
+    'retargeted reassignments',
+    'changed replication factors',
+    'voter changes',
+    'repeated joint epochs',
+    'deleted replicas',
+    'trims after a voter change',
+    'joins',
+    'removed live nodes',
+    'removed dead nodes',
+    'removed founders',
+    'removed controllers',
+    'cancelled removals',
+    'failed mounts',
+  ],
+  wants: wantedFor,
+  plan: planMembership,
+  create(world) {
+    const watch = new QuorumWatch(world)
+    world.instrument(watchLogStarts(watch), watchKeptTombstones(world), ...watchDeletions(world, watch))
+    if (world.spec.needs.scenario === undefined) for (const name of COUNTERS_OF_ALL_SCENARIOS) world.count(name, 0)
+    return new MembershipWorkload(world, scenarioOf(world.spec), watch)
+  },
+}
+
+/** A run reaches these only if its seeds take every scenario. */
+const COUNTERS_OF_ALL_SCENARIOS = [
+  'single nodes grown to three',
+  'failed mounts of a sole founder',
+  'returns to unknown members',
+  'healings after a voter change',
+  'log resets below a held commit',
+  'balanced clusters',
+  'reassignments tried below the level',
   ...MOVE_STEPS.map(killedAt),
 ]
-
-export function runMembershipSeed(options: SeedOptions): Promise<SeedResult> {
-  const needs = transactionNeeds(options)
-  let watch: QuorumWatch
-  return runWorkload(options, {
-    ...needs,
-    counters: COUNTERS,
-    plan: (chance) => planMembership(chance, options, needs),
-    instrument: (world) => {
-      watch = new QuorumWatch(world)
-      return [forbidOrphans(world), watchLogStarts(watch), watchKeptTombstones(world), ...watchDeletions(world, watch)]
-    },
-    create: (world) => new MembershipWorkload(world, scenarioOf(options), watch),
-  })
-}
 
 function watchLogStarts(watch: QuorumWatch): () => void {
   return replace(RaftGroup.prototype, 'advanceLogStart', async (self, original, [offset]) => {
@@ -56,30 +74,26 @@ function watchLogStarts(watch: QuorumWatch): () => void {
   })
 }
 
-class MembershipWorkload implements Workload {
-  readonly topics: Workload['topics']
-  readonly #world: WorkloadWorld
+class MembershipWorkload implements FeatureRun {
+  readonly topics: readonly FeatureTopic[]
+  readonly #world: World
   readonly #scenario: Scenario
-  readonly #clients: Workload
   readonly #operator: Operator
   readonly #watch: QuorumWatch
   #played: Promise<unknown> = Promise.resolve()
 
-  constructor(world: WorkloadWorld, scenario: Scenario, watch: QuorumWatch) {
+  constructor(world: World, scenario: Scenario, watch: QuorumWatch) {
     this.#world = world
     this.#scenario = scenario
-    this.#clients = new TransactionWorkload(world)
     this.#operator = new Operator(world)
     this.#watch = watch
     this.#watch.listeners.push((step, node) => world.reach(step, node))
     world.invariants.watches.push(this.#watch)
-    const probes = scenario === 'new-replica-dies' ? [{ name: PROBE.topic, partitions: 1 }] : []
-    this.topics = [...this.#clients.topics, ...probes]
+    this.topics = scenario === 'new-replica-dies' ? [{ name: PROBE.topic, partitions: 1 }] : []
     world.note(`scenario: ${scenario}`)
   }
 
   start(): void {
-    this.#clients.start()
     this.#checkRegularly()
     if (this.#world.plan.builds !== undefined) void this.#operator.moveBelowLevel()
   }
@@ -89,28 +103,33 @@ class MembershipWorkload implements Workload {
     this.#played = operator.awaitLevel().then(() => SCENARIO_PLAYS[this.#scenario](operator, this.#watch))
   }
 
-  async finish(): Promise<void> {
+  /** Clients cost most of a seed's CPU time, so they do not wait for a long scenario to end. */
+  async heal(): Promise<void> {
+    const busy = Promise.race([this.#played, this.#world.sleep(BUSY_MS_MAX[this.#scenario] ?? 0)])
+    await this.#world.stage(busy, this.#operatorIsStuck, Infinity)
+  }
+
+  async check(): Promise<void> {
     const world = this.#world
-    const late = (text: () => string) => () => ({ name: 'change-stuck', where: this.#scenario, text: text() }) as const
-    const waitsFor = late(() => `the operator waits for ${this.#operator.waitsFor}`)
-    // Clients cost most of a seed's CPU time, so they do not wait for a long scenario to end.
-    const busy = Promise.race([this.#played, world.sleep(BUSY_MS_MAX[this.#scenario] ?? 0)])
-    if (!(await world.stage(busy, Infinity, waitsFor))) return
-    await this.#clients.finish()
-    if (!(await world.stage(this.#played, CHANGES_MS_MAX, waitsFor))) return
+    if (!(await world.stage(this.#played, this.#operatorIsStuck, CHANGES_MS_MAX))) return
     const settle = (): Promise<boolean> =>
       world.stage(
         world.until(() => unsettled(world) === undefined),
-        STAGE_MS_MAX,
-        late(() => unsettled(world) ?? 'it settled too late'),
+        () => this.#stuck(unsettled(world) ?? 'it settled too late'),
       )
     if (!(await settle()) || this.#scenario !== 'grow') return
-    if (await world.stage(this.#operator.failFounderMount(), STAGE_MS_MAX, waitsFor)) await settle()
+    if (await world.stage(this.#operator.failFounderMount(), this.#operatorIsStuck)) await settle()
   }
+
+  #stuck(text: string): Problem {
+    return { name: 'change-stuck', where: this.#scenario, text }
+  }
+
+  readonly #operatorIsStuck = (): Problem => this.#stuck(`the operator waits for ${this.#operator.waitsFor}`)
 
   #checkRegularly(): void {
     const world = this.#world
-    world.rig.tiers?.check(isAlive(world))
+    world.cluster.tiers?.check(world.cluster.isAlive)
     checkMembers(world)
     world.simulation.after(CHECK_MS, () => this.#checkRegularly())
   }

@@ -3,18 +3,20 @@
 import { RaftLogHost } from '../../../../src/replicated-log/raft-log-host.ts'
 import type { RaftGroup } from '../../../../src/replication/group/group.ts'
 import { replace } from '../../world/replace.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 
 /** Compares each leader's bound for compaction with its learners, at every step. Returns what ends the watch. */
-export function watchKeptTombstones(world: WorkloadWorld): () => void {
-  const hosts = new Map<number, RaftLogHost>()
+export function watchKeptTombstones(world: World): () => void {
+  // By directory id. Those of side clusters are among them, with the same node ids.
+  const hosts = new Map<string, RaftLogHost>()
   world.invariants.watches.push({
     stepped(node, { id, raft }) {
-      const { role, followers } = raft as RaftGroup['raft']
-      if (role !== 'leader' || world.rig.machines[node - 1]!.runsRelease) return
+      const { role, followers, voters } = raft as RaftGroup['raft']
+      if (role !== 'leader' || world.cluster.machines[node - 1]!.runsRelease) return
       for (const [learner, { isVoter, state, match }] of followers) {
         if (isVoter || state === 'down') continue
-        const keptFrom = hosts.get(node)?.get(id)?.tombstonesKeptFrom ?? 0
+        const logs = [...hosts.values()].map((host) => (host.nodeId === node ? host.get(id) : undefined))
+        const keptFrom = logs.find((log) => log?.voterSet === voters)?.tombstonesKeptFrom ?? 0
         if (keptFrom <= match.offset) continue
         const text = `it keeps them from offset ${keptFrom}, and node ${learner} has ${match.offset}`
         world.report({ name: 'tombstones-not-kept', where: `${id} on node ${node}`, text })
@@ -22,7 +24,7 @@ export function watchKeptTombstones(world: WorkloadWorld): () => void {
     },
   })
   return replace(RaftLogHost.prototype, 'open', (self, original, args) => {
-    hosts.set(self.nodeId, self)
+    hosts.set(self.directoryId, self)
     return original(...args)
   })
 }

@@ -18,7 +18,7 @@ export const killedAt = (step: string): string => `new replicas killed at "${ste
 export async function killNewReplica(operator: Operator, watch: QuorumWatch): Promise<void> {
   const { world, chance } = operator
   const replicas = operator.targetOf(PROBE)
-  const node = world.rig.nodes.find(({ id }) => !replicas.includes(id))!
+  const node = world.cluster.nodes.find(({ id }) => !replicas.includes(id))!
   const logId = asLogId(`${operator.image.topics.get(PROBE.topic)!.id}-${PROBE.partition}`)
   const step = chance.pick(MOVE_STEPS)
   const progress = { writtenMs: world.nowMs, diedMs: Infinity }

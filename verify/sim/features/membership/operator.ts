@@ -17,7 +17,7 @@ import { errorName } from '../../../../src/protocol/error-codes.ts'
 import { shuffled } from '../../faults/cluster-faults.ts'
 import type { SimNode } from '../../cluster/node.ts'
 import { nameOf, type Place } from '../../client/client.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 
 const RESPONSE_MS_MAX = 500
 const RETRY_MS = 100
@@ -27,15 +27,15 @@ const UNMOUNTED_MS = 3_000
 const LEVEL = Level.MEMBERSHIP
 
 export class Operator {
-  readonly world: WorkloadWorld
+  readonly world: World
   readonly chance: Prng
   /** For the report, if it never happens. */
   waitsFor = ''
 
-  constructor(world: WorkloadWorld) {
+  constructor(world: World) {
     this.world = world
     this.chance = world.simulation.chance.split('operator')
-    for (const node of world.rig.machines) {
+    for (const node of world.cluster.machines) {
       node.isRemoved = () => this.image.removedMembers.has(asNodeId(node.id))
     }
   }
@@ -77,8 +77,8 @@ export class Operator {
   /** Starts the next spare, and resolves once it is a broker. */
   async join(): Promise<SimNode> {
     const { world, chance } = this
-    const node = world.rig.machines.find(({ service }) => service === 'spare')!
-    const seeds = shuffled(world.rig.nodes, chance).map(({ id }) => id)
+    const node = world.cluster.machines.find(({ service }) => service === 'spare')!
+    const seeds = shuffled(world.cluster.nodes, chance).map(({ id }) => id)
     world.note(`node ${node.id} joins`)
     // Joins do not overlap, so the controller must assign the machine's own number.
     node.omitsNodeId = chance.chance(0.5)
@@ -129,7 +129,7 @@ export class Operator {
   /** Likewise for the only founder, which has no `--join`. It relies on being dialled, so no other fault may be active. */
   async failFounderMount(): Promise<void> {
     const { world } = this
-    const founder = world.rig.machines[0]!
+    const founder = world.cluster.machines[0]!
     world.note(`the founder ${founder.id} loses its mount`)
     founder.kill(0)
     founder.isUnmounted = true
@@ -186,7 +186,7 @@ export class Operator {
   /** Brokers in service that are not leaving. */
   eligibleNodes(): number[] {
     const { brokers, members } = this.image
-    return this.world.rig.nodes
+    return this.world.cluster.nodes
       .map(({ id }) => asNodeId(id))
       .filter((id) => brokers.has(String(id)) && members.get(id)?.leaving !== true)
   }
@@ -199,7 +199,7 @@ export class Operator {
   /** One attempt. False: it was refused, or its outcome is unknown. */
   async command(what: string, run: Command): Promise<boolean> {
     const { world } = this
-    const up = world.rig.nodes.filter((node) => node.isUp && !node.runsRelease && !node.isRemoved())
+    const up = world.cluster.nodes.filter((node) => node.isUp && !node.runsRelease && !node.isRemoved())
     if (up.length === 0) return false
     const node = this.chance.pick(up)
     const result = await Promise.race([run(node.metadata!), world.sleep(RESPONSE_MS_MAX)])

@@ -1,14 +1,11 @@
-// What a seed of the membership simulation does: its scenario, its machines and its faults.
+// What a seed does to the members of the main cluster: its scenario, its machines and its faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import type { SeedOptions } from '../../runner/summary.ts'
-import {
-  planRelease,
-  planWorkload,
-  servesWorkloads,
-  type WorkloadNeeds,
-  type WorkloadPlan,
-} from '../../cluster/aimed-plan.ts'
+import { planRelease, upgradeTimeOf } from '../../cluster/aimed-plan.ts'
+import type { BuildCount } from '../../cluster/builds.ts'
+import { hasFeatures, type Plan, type Wanted, withConfigs } from '../../cluster/plan.ts'
+import { isDamage } from '../../faults/injector.ts'
+import type { SeedSpec } from '../../world/feature.ts'
 
 /** The nodes that found the cluster, and the machines that may join it. */
 const MACHINES = {
@@ -56,65 +53,66 @@ const EAGER_CLEANER_CONFIGS = {
 }
 const BALANCER_CONFIGS = { 'chronik.balance.enable': 'true', 'chronik.balance.interval.ms': '1000' }
 
-/** Consecutive seeds take the scenarios in turn. */
-export const scenarioOf = ({ seed, bug }: SeedOptions): Scenario => bug?.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
+export interface MembershipConditions {
+  readonly scenario?: Scenario
+  /** Markers are compacted away within a second. */
+  readonly compactsEagerly?: true
+}
 
-export function planMembership(chance: Prng, options: SeedOptions, needs: WorkloadNeeds): WorkloadPlan {
-  const scenario = scenarioOf(options)
+/** Consecutive seeds take the scenarios in turn. */
+export const scenarioOf = ({ seed, needs }: SeedSpec): Scenario => needs.scenario ?? SCENARIOS[seed % SCENARIOS.length]!
+
+/** The faults are drawn for a cluster even if it begins as a single node. */
+export const wantedFor = (spec: SeedSpec): Wanted => ({
+  nodes: Math.max(3, MACHINES[scenarioOf(spec)].nodes),
+  builds: 'one',
+})
+
+export function planMembership(base: Plan, chance: Prng, spec: SeedSpec): Plan {
+  const { needs } = spec
+  const scenario = scenarioOf(spec)
   const { nodes, spares } = MACHINES[scenario]
-  const moments = options.bug?.steps ?? [...MOVE_STEPS, ...MOVE_STEPS, 'replica deleted', 'end', 'produce done']
-  // The faults are drawn for a cluster even if it begins as a single node.
-  const drawn = { ...options, nodes: Math.max(3, nodes), builds: 'one' } as const
-  const base = planWorkload(chance, drawn, { ...needs, moments })
-  const upgrade = planUpgrade(chance.split('upgrade'), nodes, options)
-  const slowness = options.bug?.needs?.syncSlowness
-  const common = {
-    ...base,
-    ...upgrade,
-    nodes,
-    spares,
-    leisure: 3,
-    syncSlowness: base.syncSlowness.map((drawn) => slowness ?? drawn),
-  }
-  const compactsEagerly = options.bug?.compactsEagerly ?? chance.split('cleaner').chance(0.25)
-  const plan = withConfigs(compactsEagerly ? { ...common, leisure: 1 } : common, {
-    ...(compactsEagerly ? EAGER_CLEANER_CONFIGS : {}),
-    ...(chance.split('throttle').chance(0.3) ? THROTTLE_CONFIGS : {}),
-  })
+  const compactsEagerly = needs.compactsEagerly ?? chance.split('cleaner').chance(0.25)
+  const plan = withConfigs(
+    {
+      ...base,
+      ...planUpgrade(chance.split('upgrade'), nodes, spec.builds),
+      nodes,
+      spares,
+      leisure: compactsEagerly ? 1 : 3,
+      syncSlowness: base.syncSlowness.map((drawn) => needs.syncSlowness ?? drawn),
+      // Most scenarios leave partitions with a single replica, so only the scenario `damage` may destroy data.
+      faults: base.faults.filter(({ name }) => !isDamage(name)),
+      lastLoss: false,
+    },
+    {
+      ...(compactsEagerly ? EAGER_CLEANER_CONFIGS : {}),
+      ...(chance.split('throttle').chance(0.3) ? THROTTLE_CONFIGS : {}),
+    },
+  )
   if (scenario === 'new-replica-dies') return { ...plan, faults: [], aimed: [] }
   if (scenario === 'balance') return withConfigs(plan, BALANCER_CONFIGS)
   if (scenario !== 'damage') return plan
-  const names = options.bug?.needs?.damages ?? [chance.pick(['journal-damage', 'new-disk'] as const)]
+  const names = needs.damages ?? [chance.pick(['journal-damage', 'new-disk'] as const)]
   const damages = names.map((name, i) => {
     return { name, index: DAMAGES_FROM + i, atMs: chance.between(50, plan.durationMs - 800) }
   })
   return { ...plan, faults: [...plan.faults, ...damages], victim: chance.between(1, nodes) }
 }
 
-function withConfigs(plan: WorkloadPlan, configs: Readonly<Record<string, string>>): WorkloadPlan {
-  const { released = {}, today = {} } = plan.configs ?? {}
-  const all = { ...today, ...configs }
-  return { ...plan, configs: { released: servesWorkloads(plan.release) ? all : released, today: all } }
-}
-
 /**
  * Some clusters are formed by version 0.2.0, and change their members after a rolling upgrade. Others change them while some founders run
  * a later release.
  */
-function planUpgrade(
-  chance: Prng,
-  nodes: number,
-  options: SeedOptions,
-): Pick<WorkloadPlan, 'builds' | 'release' | 'upgradeDelayMs'> {
-  const { builds, bug } = options
-  const wanted = bug === undefined ? builds : (bug.builds ?? 'one')
+function planUpgrade(chance: Prng, nodes: number, wanted: BuildCount | undefined): Partial<Plan> {
   const isUpgraded = wanted === undefined ? chance.chance(0.12) : wanted !== 'one'
-  if (!isUpgraded) return { builds: undefined, release: undefined, upgradeDelayMs: undefined }
-  const release = planRelease(chance, options)
-  const released = servesWorkloads(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
+  if (!isUpgraded) return {}
+  const release = planRelease(chance, wanted)
+  const released = hasFeatures(release) ? chance.between(1, Math.max(1, nodes - 1)) : nodes
   return {
     builds: Array.from({ length: nodes }, (_, i) => (i < released ? 'released' : 'today')),
     release,
+    upgrade: upgradeTimeOf(release),
     upgradeDelayMs: chance.pick([0, 300]),
   }
 }

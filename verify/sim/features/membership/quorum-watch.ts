@@ -7,7 +7,7 @@ import type { ObservedGroup } from '../../../../src/replication/observer.ts'
 import { RELEASE_0_2 } from '../../../../harness/released/releases.ts'
 import { at, type Message, NOTHING, type ReplicaWatch } from '../../invariants/raft.ts'
 import type { ProblemName } from '../../world/problems.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 import type { MoveStep } from './plan.ts'
 import { hasQuorum, isMember, isSame, sorted, textOfSets, VoterHistory } from './voter-history.ts'
 
@@ -38,11 +38,11 @@ export type StepListener = (step: MoveStep, node: number, group: LogId) => void
 const isBefore = (a: Position, b: Position): boolean => comparePositions(a, b) < 0
 
 export class QuorumWatch implements ReplicaWatch {
-  readonly #world: WorkloadWorld
+  readonly #world: World
   readonly #groups = new Map<LogId, GroupFacts>()
   readonly listeners: StepListener[] = []
 
-  constructor(world: WorkloadWorld) {
+  constructor(world: World) {
     this.#world = world
   }
 

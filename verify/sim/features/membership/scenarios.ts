@@ -36,7 +36,7 @@ async function joinLater(operator: Operator): Promise<void> {
 
 async function grow(operator: Operator): Promise<void> {
   const { world, chance } = operator
-  const first = world.rig.machines[0]!
+  const first = world.cluster.machines[0]!
   await world.sleep(chance.between(0, 500))
   first.hasRaftPort = true
   if (first.isUp) first.restart()
@@ -50,7 +50,7 @@ async function grow(operator: Operator): Promise<void> {
 async function replace(operator: Operator): Promise<void> {
   const { world, chance } = operator
   await operator.join()
-  const { nodes } = world.rig
+  const { nodes } = world.cluster
   if (chance.chance(0.3)) await operator.failMount(chance.pick(nodes))
   const controllerId = nodes.find(({ isUp }) => isUp)?.metadata?.controllerId
   const controller = nodes.find(({ id }) => asNodeId(id) === controllerId)
@@ -64,7 +64,7 @@ async function removeDead(operator: Operator): Promise<void> {
   const diesFirst = chance.chance(0.3)
   if (!diesFirst) await operator.join()
   await world.sleep(chance.between(0, 600))
-  const node = chance.pick(world.rig.nodes)
+  const node = chance.pick(world.cluster.nodes)
   world.note(`node ${node.id} dies for good`)
   node.retire()
   if (diesFirst) await operator.join()
@@ -82,7 +82,7 @@ async function balance(operator: Operator): Promise<void> {
 /** The node that was away knows none of the remaining members when it returns. */
 async function away(operator: Operator): Promise<void> {
   const { world, chance } = operator
-  const founders = world.rig.nodes
+  const founders = world.cluster.nodes
   const absent = chance.pick(founders)
   world.note(`node ${absent.id} is away`)
   absent.service = 'away'

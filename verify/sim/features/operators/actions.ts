@@ -5,55 +5,55 @@ import { createTopic, deleteRecordsBefore, deleteTopic } from '../../../../src/c
 import { KafkaError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import { tieredConfigs } from '../../cluster/bucket.ts'
+import { TIER_PACE, tieredConfigs } from '../../cluster/bucket.ts'
 import { type Retention, TopicLedger } from './ledger.ts'
-import { drawRetention, FAULT_MS_MAX, isFault, type Step, TIER_PACE, type TopicPlan } from './plan.ts'
+import { drawRetention, FAULT_MS_MAX, isFault, type Step, type TopicPlan } from './plan.ts'
 import type { Site, SiteTopic } from './site.ts'
-import { describeOutcome, type OperatorWorld } from './deployment.ts'
+import { describeOutcome, type Deployment } from './deployment.ts'
 
 export interface Target {
-  readonly world: OperatorWorld
+  readonly deployment: Deployment
   readonly site: Site
   readonly topic: SiteTopic
 }
 
 /** Tries until the topic exists. */
-export async function addTopic(world: OperatorWorld, site: Site, plan: TopicPlan): Promise<void> {
+export async function addTopic(deployment: Deployment, site: Site, plan: TopicPlan): Promise<void> {
   const { name, partitions, configs } = plan
   const replicationFactor = Math.min(3, site.options.nodes)
   for (;;) {
-    await world.until(() => site.isServing)
-    const outcome = await world.command('admin', site, (client) =>
+    await deployment.until(() => site.cluster.isServing)
+    const outcome = await deployment.command('admin', site, (client) =>
       createTopic(client, { name, partitions, replicationFactor, configs }),
     ).outcome
     if (outcome.kind === 'done') break
     const error = outcome.kind === 'failed' ? outcome.error : undefined
     if (error instanceof KafkaError && error.error === 'TOPIC_ALREADY_EXISTS') break
-    world.note(`create ${name} in ${site.name}: ${describeOutcome(outcome)}`)
-    await world.sleep(200)
+    deployment.world.note(`create ${name} in ${site.name}: ${describeOutcome(outcome)}`)
+    await deployment.world.sleep(200)
   }
   const ledger = new TopicLedger(partitions)
-  ledger.retentionRequested(retentionOf(site, configs), world.nowMs)
+  ledger.retentionRequested(retentionOf(site, configs), deployment.nowMs)
   site.topics.set(name, { ...plan, ledger, isRestoring: false })
-  world.note(`created ${name} in ${site.name} with ${JSON.stringify(configs)}`)
+  deployment.world.note(`created ${name} in ${site.name} with ${JSON.stringify(configs)}`)
 }
 
-export async function trim({ world, site, topic }: Target, chance: Prng): Promise<void> {
+export async function trim({ deployment, site, topic }: Target, chance: Prng): Promise<void> {
   const partition = chance.below(topic.partitions)
   const records = topic.ledger.acknowledgedIn(partition)
   if (records.length === 0) return
   const offset = chance.pick(records).offset + 1
-  topic.ledger.trimRequested(partition, offset, world.nowMs)
-  await administer(world, site, `trim ${topic.name}-${partition} to ${offset}`, (client) =>
+  topic.ledger.trimRequested(partition, offset, deployment.nowMs)
+  await administer(deployment, site, `trim ${topic.name}-${partition} to ${offset}`, (client) =>
     deleteRecordsBefore(client, [{ topic: topic.name, partition, offset }]),
   )
 }
 
 export async function setRetention(target: Target, chance: Prng): Promise<void> {
-  const { world, site, topic } = target
+  const { deployment, site, topic } = target
   const configs = drawRetention(chance)
-  const acknowledged = topic.ledger.retentionRequested(retentionOf(site, configs), world.nowMs)
-  if (await alter(target, configs)) acknowledged(world.nowMs)
+  const acknowledged = topic.ledger.retentionRequested(retentionOf(site, configs), deployment.nowMs)
+  if (await alter(target, configs)) acknowledged(deployment.nowMs)
 }
 
 /** None of these changes allows a record to be deleted. */
@@ -69,19 +69,19 @@ export async function setTiering(target: Target, chance: Prng): Promise<void> {
 }
 
 /** A staging copy or a drill: nothing that is done to the clone may harm the original. */
-export async function runClone({ world, site, topic }: Target, chance: Prng): Promise<void> {
-  const clone = world.addSite({ ...site.options, name: 'clone', hostPrefix: 'clone', mayRefuse: true })
+export async function runClone({ deployment, site, topic }: Target, chance: Prng): Promise<void> {
+  const clone = deployment.addSite({ ...site.options, name: 'clone', hostPrefix: 'clone', mayRefuse: true })
   const level = chance.pick(['files', 'blocks'] as const)
   clone.copyDisksOf(site, level)
-  const hadLease = leaseMarkers(world, site).length > 0
-  world.note(`copied the ${level} of the data directories of ${site.name}`)
+  const hadLease = leaseMarkers(deployment, site).length > 0
+  deployment.world.note(`copied the ${level} of the data directories of ${site.name}`)
   // The copy may be stale by the time that it starts.
-  await world.sleep(chance.pick([0, chance.between(0, 2_000)]))
+  await deployment.world.sleep(chance.pick([0, chance.between(0, 2_000)]))
   // A block-level copy can't be told from a restart of the original unless the original holds a lease and renews it.
-  const isRecognizable = level === 'files' || (hadLease && isUndisturbed(world))
-  if (!isRecognizable && !(await renewsTwice(world, site))) return
+  const isRecognizable = level === 'files' || (hadLease && isUndisturbed(deployment))
+  if (!isRecognizable && !(await renewsTwice(deployment, site))) return
   clone.supervise()
-  await world.sleep(chance.between(200, 1_500))
+  await deployment.world.sleep(chance.between(200, 1_500))
   const { name } = topic
   const harms: Readonly<Record<string, (client: Cluster) => Promise<unknown>>> = {
     delete: (client) => deleteTopic(client, name),
@@ -90,54 +90,57 @@ export async function runClone({ world, site, topic }: Target, chance: Prng): Pr
     'disable tiering of': (client) => alterConfig(client, { type: 'topic', name }, UNTIERED),
   }
   const [verb, harm] = chance.pick(Object.entries(harms))
-  await administer(world, clone, `${verb} ${name}`, harm)
-  await world.sleep(TIER_PACE.deletionMs + 2_500)
+  await administer(deployment, clone, `${verb} ${name}`, harm)
+  await deployment.world.sleep(TIER_PACE.deletionMs + 2_500)
   clone.destroy()
 }
 
 /** Whether every cluster can renew its lease for as long as a clone needs to notice that. */
-function isUndisturbed({ plan, simulation: { nowMs } }: OperatorWorld): boolean {
+function isUndisturbed({ plan, world: { nowMs } }: Deployment): boolean {
   const isNear = ({ atMs }: Step): boolean => Math.abs(atMs - nowMs) < FAULT_MS_MAX + 500
   return plan.scenario !== 'rebuild' && !plan.steps.some((step) => isFault(step) && isNear(step))
 }
 
 /** Whether the bucket gets two more lease markers of the site soon: the first may have been committed before the copy. */
-async function renewsTwice(world: OperatorWorld, site: Site): Promise<boolean> {
-  const seen = new Set(leaseMarkers(world, site))
+async function renewsTwice(deployment: Deployment, site: Site): Promise<boolean> {
+  const seen = new Set(leaseMarkers(deployment, site))
   const wanted = seen.size + 2
   for (let waitedMs = 0; seen.size < wanted && waitedMs < 5_000; waitedMs += 100) {
-    await world.sleep(100)
-    for (const name of leaseMarkers(world, site)) seen.add(name)
+    await deployment.world.sleep(100)
+    for (const name of leaseMarkers(deployment, site)) seen.add(name)
   }
   return seen.size >= wanted
 }
 
-function leaseMarkers(world: OperatorWorld, { clusterId }: Site): string[] {
+function leaseMarkers(deployment: Deployment, { clusterId }: Site): string[] {
   const folder = `${clusterId}/lease/`
-  return [...world.store.server.objects.keys()].filter((name) => name.startsWith(folder))
+  return [...deployment.world.store.server.objects.keys()].filter((name) => name.startsWith(folder))
 }
 
 const EXPIRED = { 'retention.ms': '1', 'local.retention.ms': '-2' }
 const UNTIERED = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
 
-function alter({ world, site, topic: { name } }: Target, configs: Readonly<Record<string, string>>): Promise<boolean> {
-  return administer(world, site, `alter ${name} ${JSON.stringify(configs)}`, (client) =>
+function alter(
+  { deployment, site, topic: { name } }: Target,
+  configs: Readonly<Record<string, string>>,
+): Promise<boolean> {
+  return administer(deployment, site, `alter ${name} ${JSON.stringify(configs)}`, (client) =>
     alterConfig(client, { type: 'topic', name }, configs),
   )
 }
 
 /** True: it was acknowledged. */
 async function administer(
-  world: OperatorWorld,
+  deployment: Deployment,
   site: Site,
   what: string,
   body: (client: Cluster) => Promise<unknown>,
 ): Promise<boolean> {
-  const command = world.command('admin', site, body)
+  const command = deployment.command('admin', site, body)
   // It must not reach the cluster that replaces this one.
   site.onDestroyed(() => command.kill())
   const outcome = await command.outcome
-  world.note(`${what} in ${site.name}: ${describeOutcome(outcome)}`)
+  deployment.world.note(`${what} in ${site.name}: ${describeOutcome(outcome)}`)
   return outcome.kind === 'done'
 }
 

@@ -9,7 +9,7 @@ import { batchesIn, nextOffsetAt } from '../../../../src/records/batch-header.ts
 import { recordsOf } from '../../../../src/records/read.ts'
 import { describeMissing } from './ledger.ts'
 import type { Site, SiteTopic } from './site.ts'
-import { describeOutcome, type OperatorWorld, type Outcome } from './deployment.ts'
+import { describeOutcome, type Deployment, type Outcome } from './deployment.ts'
 
 const decoder = new TextDecoder()
 const LIMITS = { fetchWaitMs: 500, fetchBytesMin: 1, fetchBytesMax: 1e6, partitionBytesMax: 1e6 }
@@ -19,33 +19,33 @@ const EMPTY_FETCHES_MAX = 4
 const READABLE_WITHIN_MS = 30_000
 
 /** Audits random partitions until the seed is over. A read may fail, since there are faults; one that succeeds must be complete. */
-export async function auditContinuously(world: OperatorWorld): Promise<void> {
-  const chance = world.simulation.chance.split('audit')
-  while (world.phase !== 'over') {
-    await world.sleep(chance.between(1_000, 3_000))
-    const topics = world.liveSites.flatMap((site) => site.openTopics.map((topic) => ({ site, topic })))
+export async function auditContinuously(deployment: Deployment): Promise<void> {
+  const chance = deployment.world.simulation.chance.split('audit')
+  while (deployment.world.phase !== 'ending') {
+    await deployment.world.sleep(chance.between(1_000, 3_000))
+    const topics = deployment.liveSites.flatMap((site) => site.openTopics.map((topic) => ({ site, topic })))
     if (topics.length === 0) continue
     const { site, topic } = chance.pick(topics)
-    await audit(world, site, topic, chance.below(topic.partitions))
+    await audit(deployment, site, topic, chance.below(topic.partitions))
   }
 }
 
 /** Every partition of every live cluster must be readable to its end. */
-export async function auditEverything(world: OperatorWorld): Promise<void> {
+export async function auditEverything(deployment: Deployment): Promise<void> {
   const insist = async (site: Site, topic: SiteTopic, partition: number): Promise<void> => {
-    const deadlineMs = world.nowMs + READABLE_WITHIN_MS
+    const deadlineMs = deployment.nowMs + READABLE_WITHIN_MS
     for (;;) {
-      const outcome = await audit(world, site, topic, partition)
+      const outcome = await audit(deployment, site, topic, partition)
       if (outcome.kind === 'done') return
-      if (world.nowMs > deadlineMs) {
+      if (deployment.nowMs > deadlineMs) {
         const where = `${site.name} ${topic.name}-${partition}`
-        return world.report({ name: 'not-read', where, text: describeOutcome(outcome) })
+        return deployment.world.report({ name: 'not-read', where, text: describeOutcome(outcome) })
       }
-      await world.sleep(500)
+      await deployment.world.sleep(500)
     }
   }
   await Promise.all(
-    world.liveSites.flatMap((site) =>
+    deployment.liveSites.flatMap((site) =>
       site.openTopics.flatMap((topic) =>
         Array.from({ length: topic.partitions }, (_, partition) => insist(site, topic, partition)),
       ),
@@ -54,30 +54,30 @@ export async function auditEverything(world: OperatorWorld): Promise<void> {
 }
 
 /** A fenced cluster loses nothing, but its disks fill up. */
-export async function auditFences(world: OperatorWorld): Promise<void> {
-  for (const site of world.liveSites) {
-    await world.until(() => site.isServing)
-    const { fence } = await site.cluster.node(1).tiers!.check(false)
+export async function auditFences(deployment: Deployment): Promise<void> {
+  for (const site of deployment.liveSites) {
+    await deployment.until(() => site.cluster.isServing)
+    const { fence } = await site.cluster.node(site.cluster.up[0]!).tiers!.check(false)
     if (fence.state !== 'fenced') continue
-    world.report({ name: 'wrongly-fenced', where: site.name, text: fence.reason })
+    deployment.world.report({ name: 'wrongly-fenced', where: site.name, text: fence.reason })
   }
 }
 
 function audit(
-  world: OperatorWorld,
+  deployment: Deployment,
   site: Site,
   { name, ledger }: SiteTopic,
   partition: number,
 ): Promise<Outcome<void>> {
-  return world.command('consumer', site, async (client) => {
-    const upToMs = world.nowMs
+  return deployment.command('consumer', site, async (client) => {
+    const upToMs = deployment.nowMs
     const values = await readPartition(client, name, partition)
     // Its successor at the same addresses may have answered.
     if (site.endedMs !== undefined) return
-    const missing = ledger.missing(partition, values, { upToMs, atMs: world.nowMs })
+    const missing = ledger.missing(partition, values, { upToMs, atMs: deployment.nowMs })
     if (missing.length === 0) return
     const where = `${site.name} ${name}-${partition}`
-    world.report({ name: 'record-lost', where, text: describeMissing(missing) })
+    deployment.world.report({ name: 'record-lost', where, text: describeMissing(missing) })
   }).outcome
 }
 

@@ -12,15 +12,15 @@ import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { metadataSourceOf, valuesIn } from '../../../../src/server/testing/backed-up.ts'
 import { describeMissing } from './ledger.ts'
 import type { Site } from './site.ts'
-import { type Command, describeOutcome, type OperatorWorld } from './deployment.ts'
+import { type Command, describeOutcome, type Deployment } from './deployment.ts'
 
 export const BACKUP_NAME = 'nightly'
 /** Of the backups in the bucket, which they share with tiered storage. */
 const PREFIX = 'copies/'
 
-export const backupStoreOptions = (world: OperatorWorld) => ({
+export const backupStoreOptions = (deployment: Deployment) => ({
   prefix: PREFIX,
-  partBytes: world.plan.uploadPartBytes * 4,
+  partBytes: deployment.plan.uploadPartBytes * 4,
 })
 
 export class BackupJob {
@@ -30,7 +30,7 @@ export class BackupJob {
   runs = 0
   /** How the last one ended. */
   last = 'none has ended'
-  readonly #world: OperatorWorld
+  readonly #deployment: Deployment
   readonly #primary: Site
   readonly #chance: Prng
   #running: { readonly command: Command<void>; readonly report: () => void } | undefined
@@ -42,11 +42,11 @@ export class BackupJob {
   /** The most complete copies of the primary cluster that the bucket has had at once. */
   #copiesMax = 0
 
-  constructor(world: OperatorWorld, primary: Site) {
+  constructor(deployment: Deployment, primary: Site) {
     this.site = primary
-    this.#world = world
+    this.#deployment = deployment
     this.#primary = primary
-    this.#chance = world.simulation.chance.split('backup')
+    this.#chance = deployment.world.simulation.chance.split('backup')
   }
 
   get reportedMs(): number {
@@ -55,7 +55,7 @@ export class BackupJob {
 
   async run(): Promise<void> {
     while (!this.#isStopped) {
-      await this.#world.sleep(this.#chance.between(50, 500))
+      await this.#deployment.world.sleep(this.#chance.between(50, 500))
       await this.#runOnce()
       await this.audit()
       this.runs += 1
@@ -80,8 +80,8 @@ export class BackupJob {
 
   async #runOnce(): Promise<void> {
     if (this.#isStopped) return
-    const [world, chance, { site }] = [this.#world, this.#chance, this]
-    const { keep } = world.plan
+    const [deployment, chance, { site }] = [this.#deployment, this.#chance, this]
+    const { keep } = deployment.plan
     const [isOnce, isNewBase] = [chance.chance(0.7), chance.chance(0.6)]
     let backup: BackupRun | undefined
     // What it prints when it ends, and shows as a metric while it runs.
@@ -89,7 +89,7 @@ export class BackupJob {
       if (site !== this.#primary) return
       this.#reportedMs = Math.max(this.#reportedMs, backup?.upToMs ?? -1)
     }
-    const command = world.command('backup', site, (cluster, env) => {
+    const command = deployment.command('backup', site, (cluster, env) => {
       const send: OutgoingHttp['send'] = (request) => {
         if (--this.#requestsUntilKill === 0) env.timers.soon(() => this.kill())
         return env.outgoingHttp.send(request)
@@ -101,7 +101,7 @@ export class BackupJob {
         keep,
         name: BACKUP_NAME,
         renewMs: Infinity,
-        store: world.store.storeOf({ ...env, outgoingHttp: { send } }, backupStoreOptions(world)),
+        store: deployment.world.store.storeOf({ ...env, outgoingHttp: { send } }, backupStoreOptions(deployment)),
         metadata: metadataSourceOf(site.cluster),
         metrics: new Metrics(),
       })
@@ -116,18 +116,18 @@ export class BackupJob {
     if (outcome.kind === 'done') report()
     this.last = describeOutcome(outcome)
     const flags = `${isOnce ? ' --once' : ''}${isNewBase ? ' --new-base' : ''}`
-    world.note(`backup${flags} of ${site.name}, keeping ${keep ?? 'all'}: ${this.last}`)
+    deployment.world.note(`backup${flags} of ${site.name}, keeping ${keep ?? 'all'}: ${this.last}`)
   }
 
   /** Reads the bucket as it is now, without faults. */
   async audit(): Promise<void> {
     if (this.#reportedMs < 0) return
     const store = new MemoryStore()
-    for (const [name, { bytes }] of this.#world.store.server.objects) {
+    for (const [name, { bytes }] of this.#deployment.world.store.server.objects) {
       if (name.startsWith(PREFIX)) store.objects.set(name.slice(PREFIX.length), bytes)
     }
     const text = await this.#faultOf(store).catch((error: unknown) => String(error))
-    if (text !== undefined) this.#world.report({ name: 'backup-lost', where: BACKUP_NAME, text })
+    if (text !== undefined) this.#deployment.world.report({ name: 'backup-lost', where: BACKUP_NAME, text })
   }
 
   async #faultOf(store: MemoryStore): Promise<string | undefined> {
@@ -138,7 +138,7 @@ export class BackupJob {
       ({ clusterId, upToMs }) => clusterId === this.#clusterId && upToMs !== null,
     ).length
     this.#copiesMax = Math.max(this.#copiesMax, copies)
-    const wanted = Math.min(this.#copiesMax, this.#world.plan.keep ?? Infinity)
+    const wanted = Math.min(this.#copiesMax, this.#deployment.plan.keep ?? Infinity)
     if (copies < wanted) return `${copies} complete copies are left, and ${wanted} were to be kept`
     if (backup.clusterId !== this.#clusterId) return 'a restore would take the copy of another cluster'
     const [{ topics }, values] = [await backup.metadata(), await valuesIn(store, backup)]

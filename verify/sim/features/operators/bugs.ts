@@ -24,29 +24,25 @@ export const OPERATOR_BUGS: readonly Bug[] = [
   {
     name: 'restored-producer-id-shared',
     what: 'restored batches keep a producer id that a live producer of the target cluster also has',
-    mode: 'operators',
-    operatorNeeds: { scenario: 'migrate' },
+    needs: { operatorScenario: 'migrate' },
     plant: () => all(assignProducerIdsFromZero(), keepRestoredProducerIds()),
   },
   {
     name: 'survivor-producer-id-shared',
     what: 'a rebuilt cluster assigns the producer id of a producer that outlived the lost one',
-    mode: 'operators',
-    operatorNeeds: { scenario: 'rebuild' },
+    needs: { operatorScenario: 'rebuild' },
     plant: assignProducerIdsFromZero,
   },
   {
     name: 'restore-forgets-retention',
     what: 'a restored topic that relied on the retention of the old nodes gets the default of the new ones',
-    mode: 'operators',
-    operatorNeeds: { scenario: 'rebuild' },
+    needs: { operatorScenario: 'rebuild' },
     plant: () => replace(EffectiveConfigs.prototype, 'pinned', () => ({})),
   },
   {
     name: 'empty-cluster-prunes-backup',
     what: 'copies of a cluster that was rebuilt empty count towards --keep, so the real ones are deleted',
-    mode: 'operators',
-    operatorNeeds: { scenario: 'rebuild' },
+    needs: { operatorScenario: 'rebuild' },
     plant: () =>
       all(
         // No cluster owns a backup of that name.
@@ -59,8 +55,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
   {
     name: 'completion-200-trusted',
     what: 'status 200 to CompleteMultipartUpload counts as success whatever its body, and the local segment is deleted',
-    mode: 'operators',
-    operatorNeeds: { step: 'failedCompletion' },
+    needs: { step: 'failedCompletion' },
     plant: () =>
       all(
         replace(S3Client.prototype, 'trySend', (_self, original, [request]) => {
@@ -79,8 +74,7 @@ export const OPERATOR_BUGS: readonly Bug[] = [
   {
     name: 'clone-not-fenced',
     what: 'a copy of the data directories writes to and deletes from the bucket of the original',
-    mode: 'operators',
-    operatorNeeds: { scenario: 'steady', step: 'clone' },
+    needs: { operatorScenario: 'steady', step: 'clone' },
     plant: () =>
       all(
         replace(BucketFence.prototype, 'admit', () => Promise.resolve()),

@@ -1,13 +1,14 @@
-// What the actors of one seed of the operator simulation share: the simulated world, the object store, the clusters, and the findings.
+// The clusters of the operator feature, and the commands that its actors run against them.
 
 import { AssertionError } from '../../../../src/base/assert.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { Env } from '../../../../src/env/env.ts'
 import { SIM_EPOCH_MS } from '../../../../src/env/sim/sim-clock.ts'
-import type { Simulation } from '../../../../src/env/sim/simulation.ts'
-import { SimS3 } from '../../../../src/objects/testing/sim-s3.ts'
-import { type Problem, textOf } from '../../world/problems.ts'
-import type { OperatorPlan } from './plan.ts'
+import { bucketConfig } from '../../cluster/bucket.ts'
+import { SideCluster } from '../../cluster/side-cluster.ts'
+import { textOf } from '../../world/problems.ts'
+import type { World } from '../../world/world.ts'
+import { DEFAULT_RETENTION_MS, type OperatorPlan } from './plan.ts'
 import { Site, type SiteOptions } from './site.ts'
 
 const REQUEST_TIMEOUT_MS = 3_000
@@ -26,57 +27,52 @@ export interface Command<T> {
   kill(): void
 }
 
-export class OperatorWorld {
-  readonly simulation: Simulation
+export class Deployment {
+  readonly world: World
   readonly plan: OperatorPlan
-  readonly store: SimS3
-  readonly sites: Site[] = []
-  readonly problems: Problem[] = []
-  /** What happened, in order, for whoever studies one seed. */
-  readonly story: string[] = []
-  /** `healed`: there are no more faults. `over`: producers and background jobs end. */
-  phase: 'working' | 'healed' | 'over' = 'working'
-  commands = 0
-  acknowledged = 0
+  readonly #sites: Site[] = []
+  #commands = 0
 
-  constructor(simulation: Simulation, plan: OperatorPlan) {
-    this.simulation = simulation
+  constructor(world: World, plan: OperatorPlan) {
+    this.world = world
     this.plan = plan
-    this.store = new SimS3(simulation)
   }
 
   /** The wall clock of every host. */
   get nowMs(): number {
-    return Math.floor(SIM_EPOCH_MS + this.simulation.nowMs)
+    return Math.floor(SIM_EPOCH_MS + this.world.nowMs)
   }
 
   /** The clusters whose records count: neither lost nor clones. */
   get liveSites(): readonly Site[] {
-    return this.sites.filter(({ endedMs, options }) => endedMs === undefined && !options.mayRefuse)
+    return this.#sites.filter(({ endedMs, options }) => endedMs === undefined && !options.mayRefuse)
+  }
+
+  addPrimary(): Site {
+    const options = { name: 'primary', hostPrefix: 'primary', nodes: this.plan.nodes, retentionMs: -1 }
+    if (!this.world.hasCluster) return this.addSite(options)
+    return this.#add(new Site(this, { ...options, retentionMs: DEFAULT_RETENTION_MS }, this.world.cluster))
   }
 
   addSite(options: SiteOptions): Site {
-    const site = new Site(this, options)
-    this.sites.push(site)
+    const { storage, tiering } = this.plan
+    const config = {
+      ...bucketConfig(tiering),
+      'offsets.topic.num.partitions': '1',
+      'log.segment.bytes': '4096',
+      'log.retention.ms': String(options.retentionMs),
+    }
+    const cluster = new SideCluster(this.world, { ...options, config, bounds: { storage, tiering: tiering.bounds } })
+    return this.#add(new Site(this, options, cluster))
+  }
+
+  #add(site: Site): Site {
+    this.#sites.push(site)
     return site
   }
 
-  note(text: string): void {
-    this.simulation.trace(text)
-    this.story.push(`${this.simulation.nowMs.toFixed(0)} ms: ${text}`)
-  }
-
-  report(problem: Problem): void {
-    this.note(`FOUND ${problem.name}: ${problem.where}`)
-    this.problems.push(problem)
-  }
-
-  sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.simulation.after(ms, resolve))
-  }
-
-  async until(holds: () => boolean): Promise<void> {
-    while (!holds()) await this.sleep(POLL_MS)
+  until(holds: () => boolean): Promise<void> {
+    return this.world.until(holds, POLL_MS)
   }
 
   clientOf(site: Site, env: Env): Cluster {
@@ -85,8 +81,9 @@ export class OperatorWorld {
 
   /** Runs `body` as a process of its own with a client of the site. */
   command<T>(name: string, site: Site, body: (client: Cluster, env: Env) => Promise<T>): Command<T> {
-    this.commands += 1
-    const host = this.simulation.host(`${name}-${this.commands}`)
+    const { world } = this
+    world.operations += 1
+    const host = world.simulation.host(`${name}-${++this.#commands}`)
     const env = host.boot()
     const { promise: outcome, resolve } = Promise.withResolvers<Outcome<T>>()
     const end = (how: Outcome<T>): void => {
@@ -97,7 +94,7 @@ export class OperatorWorld {
       (value) => end({ kind: 'done', value }),
       (error: unknown) => {
         if (DEFECTS.some((defect) => error instanceof defect)) {
-          this.report({ name: 'client-failed', where: name, text: textOf(error) })
+          world.report({ name: 'client-failed', where: name, text: textOf(error) })
         }
         end({ kind: 'failed', error })
       },

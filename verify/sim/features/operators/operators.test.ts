@@ -4,11 +4,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Prng } from '../../../../src/env/sim/prng.ts'
 import { planOperators, SCENARIOS, STEP_NAMES } from './plan.ts'
-import { runOperatorSeed } from './feature.ts'
+import { runSeed } from '../../runner/run.ts'
 
 test('a seed decides everything, and a healthy one finds nothing', async () => {
   const options = { seed: 32, mode: 'operators' } as const
-  const [first, second] = [await runOperatorSeed(options), await runOperatorSeed(options)]
+  const [first, second] = [await runSeed(options), await runSeed(options)]
   assert.deepEqual(first.problems, [])
   assert.equal(first.traceHash, second.traceHash)
   assert.ok(first.acknowledged > 50)

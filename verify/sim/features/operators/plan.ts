@@ -2,8 +2,7 @@
 // operator actions and faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import type { TierPace } from '../../../../src/tiering/tier-pace.ts'
-import { planTiering, tieredConfigs, type TieringPlan } from '../../cluster/bucket.ts'
+import { planTiering, TIER_PACE, tieredConfigs, type TieringPlan } from '../../cluster/bucket.ts'
 import { planClosing, planStorage, type Plan } from '../../cluster/plan.ts'
 
 export const SCENARIOS = [
@@ -74,6 +73,8 @@ export interface OperatorPlan {
   /** Of the cluster that is restored into. */
   readonly targetNodes: number
   readonly topics: readonly TopicPlan[]
+  /** Their host names. */
+  readonly producers: readonly string[]
   readonly steps: readonly Step[]
   /** `--keep` of the backup job. */
   readonly keep: number | undefined
@@ -89,8 +90,7 @@ export interface OperatorPlan {
 
 /** What a seed must have, instead of drawing it: a planted bug may show only there. */
 export interface OperatorConditions {
-  readonly nodes?: number | undefined
-  readonly scenario?: Scenario
+  readonly operatorScenario?: Scenario
   readonly step?: StepName
 }
 
@@ -100,27 +100,20 @@ export const TIMELINE_MS = 11_000
 export const FAULT_MS_MAX = 4_000
 /** When the primary cluster is lost, or the migration begins, provided that a backup is complete. */
 export const SCENARIO_AT_MS = 5_000
-/** Slower than in the cluster simulation: most of what a seed costs is requests to the store. */
-export const TIER_PACE: TierPace = {
-  lookMs: 500,
-  restMs: 1_000,
-  outageMs: 1_000,
-  deletionMs: 2_000,
-  startMs: 1_000,
-  cleanMs: 1_000,
-  orphansMs: 4_000,
-}
+/** Kafka's default, which a new cluster has unless its operator remembers the old config files. */
+export const DEFAULT_RETENTION_MS = 7 * 24 * 3_600_000
 const DAY_MS = 24 * 3_600_000
 
-export function planOperators(chance: Prng, conditions: OperatorConditions = {}): OperatorPlan {
+export function planOperators(chance: Prng, conditions: OperatorConditions = {}, nodes?: number): OperatorPlan {
   const scenario = chance.pick<Scenario>(['steady', 'rebuild', 'rebuild', 'migrate'])
   const drawn = chance.pick([1, 1, 3])
   const tiering = planTiering(chance.split('tiering'))
   return {
-    scenario: conditions.scenario ?? scenario,
-    nodes: conditions.nodes ?? drawn,
+    scenario: conditions.operatorScenario ?? scenario,
+    nodes: nodes ?? drawn,
     targetNodes: chance.pick([1, 1, 1, 3]),
     topics: ['orders', 'payments'].map((name) => planTopic(chance.split(name), name)),
+    producers: ['producer-1', 'producer-2'],
     steps: planSteps(chance.split('steps'), conditions.step),
     keep: chance.chance(0.25) ? undefined : chance.pick([1, 1, 2]),
     storage: { ...planStorage(chance.split('storage')), ...planClosing(chance.split('closing')) },
@@ -129,6 +122,22 @@ export function planOperators(chance: Prng, conditions: OperatorConditions = {})
     uploadPartBytes: chance.pick([3_000, 1_000_000]),
     rangesWith200: chance.chance(0.25),
     lastCut: chance.chance(0.5),
+  }
+}
+
+/** Above the indexes of the main cluster's faults. */
+const SHARED_STEPS_FROM = 6_000
+
+/** The main cluster is neither destroyed nor cloned, and its other features have names of their own. */
+export function forMainCluster(plan: OperatorPlan, nodes: number): OperatorPlan {
+  const steps = plan.steps.filter(({ name }) => name !== 'clone')
+  return {
+    ...plan,
+    nodes,
+    scenario: plan.scenario === 'rebuild' ? 'migrate' : plan.scenario,
+    topics: plan.topics.map((topic) => ({ ...topic, name: `backed-up-${topic.name}` })),
+    producers: plan.producers.map((name) => `backed-up-${name}`),
+    steps: steps.map((step) => ({ ...step, index: SHARED_STEPS_FROM + step.index })),
   }
 }
 

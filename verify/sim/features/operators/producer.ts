@@ -4,7 +4,7 @@ import { ProduceError } from '../../../../src/client/producer/produce-batch.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { Site, SiteTopic } from './site.ts'
-import type { OperatorWorld } from './deployment.ts'
+import type { Deployment } from './deployment.ts'
 
 const encoder = new TextEncoder()
 const OPTIONS = { lingerMs: 0, autoCreateTopics: false, requestTimeoutMs: 2_000, deliveryTimeoutMs: 20_000 }
@@ -14,7 +14,7 @@ export class LiveProducer {
   site: Site
   /** Resolves when the seed is over and every record is settled. */
   readonly done: Promise<void>
-  readonly #world: OperatorWorld
+  readonly #deployment: Deployment
   readonly #name: string
   readonly #chance: Prng
   readonly #producer: Producer
@@ -22,25 +22,25 @@ export class LiveProducer {
   readonly #busy = new Set<string>()
   #serial = 0
 
-  constructor(world: OperatorWorld, name: string, site: Site) {
+  constructor(deployment: Deployment, name: string, site: Site) {
     this.site = site
-    this.#world = world
+    this.#deployment = deployment
     this.#name = name
-    this.#chance = world.simulation.chance.split(name)
-    const client = world.clientOf(site, world.simulation.host(name).boot())
+    this.#chance = deployment.world.simulation.chance.split(name)
+    const client = deployment.clientOf(site, deployment.world.simulation.host(name).boot())
     this.#producer = new Producer(client, OPTIONS)
     this.done = this.#run()
   }
 
   async #run(): Promise<void> {
     const chance = this.#chance
-    while (this.#world.phase !== 'over') {
+    while (this.#deployment.world.phase !== 'ending') {
       const topics = [...this.site.topics.values()]
       if (topics.length > 0) {
         const topic = chance.pick(topics)
         void this.#send(topic, chance.below(topic.partitions))
       }
-      await this.#world.sleep(chance.between(100, 400))
+      await this.#deployment.world.sleep(chance.between(100, 400))
     }
     await this.#producer.close()
   }
@@ -49,20 +49,20 @@ export class LiveProducer {
     const place = `${topic}-${partition}`
     if (this.#busy.has(place)) return
     this.#busy.add(place)
-    const world = this.#world
+    const deployment = this.#deployment
     const filler = String.fromCodePoint(this.#chance.between(97, 122))
     const token = `${this.#name}/${this.#serial++}`
     const value = `${token}\n`.padEnd(this.#chance.between(100, 2_000), filler)
-    const timestampMs = world.nowMs - ageMs
-    ledger.sent(partition, value.length, world.nowMs)
+    const timestampMs = deployment.nowMs - ageMs
+    ledger.sent(partition, value.length, deployment.nowMs)
     try {
       const record = { topic, partition, timestampMs, key: null, value: encoder.encode(value) }
       const { offset } = await this.#producer.send(record)
       // A record that was sent to a cluster that is lost by now may be acknowledged by its successor.
       const current = this.site.topics.get(topic)?.ledger ?? ledger
-      if (current !== ledger) current.sent(partition, value.length, world.nowMs)
-      current.acknowledged(partition, { value, timestampMs, offset, atMs: world.nowMs })
-      world.acknowledged += 1
+      if (current !== ledger) current.sent(partition, value.length, deployment.nowMs)
+      current.acknowledged(partition, { value, timestampMs, offset, atMs: deployment.nowMs })
+      deployment.world.acknowledged += 1
     } catch (error) {
       if (!(error instanceof ProduceError)) throw error
     } finally {

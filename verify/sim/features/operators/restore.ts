@@ -10,7 +10,7 @@ import { RestoreRun } from '../../../../src/restore/restore-run.ts'
 import { BACKUP_NAME, backupStoreOptions } from './backup-job.ts'
 import { TopicLedger } from './ledger.ts'
 import type { Site } from './site.ts'
-import { type Command, describeOutcome, type OperatorWorld } from './deployment.ts'
+import { type Command, describeOutcome, type Deployment } from './deployment.ts'
 
 export interface Restore {
   readonly source: Site
@@ -21,9 +21,9 @@ export interface Restore {
   readonly reportedMs: number
 }
 
-export async function restore(world: OperatorWorld, wanted: Restore): Promise<void> {
+export async function restore(deployment: Deployment, wanted: Restore): Promise<void> {
   const { source, target, topics, reportedMs } = wanted
-  const chance = world.simulation.chance.split('restore')
+  const chance = deployment.world.simulation.chance.split('restore')
   const names = topics ?? [...source.topics.keys()]
   // Producers try to write to them from now on.
   for (const name of names) {
@@ -34,8 +34,8 @@ export async function restore(world: OperatorWorld, wanted: Restore): Promise<vo
   /** The backup may grow between two attempts. */
   const opened: OpenBackup[] = []
   for (let isDone = false; !isDone;) {
-    const command = world.command('restore', target, async (cluster, env) => {
-      const store = world.store.storeOf(env, backupStoreOptions(world))
+    const command = deployment.command('restore', target, async (cluster, env) => {
+      const store = deployment.world.store.storeOf(env, backupStoreOptions(deployment))
       const backup = await OpenBackup.open(store, { backup: BACKUP_NAME })
       if (backup === undefined) throw new Error('there is no complete backup')
       opened.push(backup)
@@ -48,11 +48,11 @@ export async function restore(world: OperatorWorld, wanted: Restore): Promise<vo
         if (!isRepeated || !(await areComplete(cluster, names))) throw error
       }
     })
-    if (world.phase === 'working') disturb(world, target, command, chance)
+    if (deployment.world.phase === 'working') disturb(deployment, target, command, chance)
     const outcome = await command.outcome
-    world.note(`restore of ${names.join(', ')} into ${target.name}: ${describeOutcome(outcome)}`)
+    deployment.world.note(`restore of ${names.join(', ')} into ${target.name}: ${describeOutcome(outcome)}`)
     isDone = outcome.kind === 'done'
-    if (!isDone) await world.sleep(chance.between(100, 1_000))
+    if (!isDone) await deployment.world.sleep(chance.between(100, 1_000))
   }
   const upToMs = Math.max(reportedMs, Math.min(...opened.map((backup) => backup.upToMs)))
   const atMs = Math.max(...opened.map((backup) => backup.atMs))
@@ -64,16 +64,16 @@ export async function restore(world: OperatorWorld, wanted: Restore): Promise<vo
 }
 
 /** A restore of so little takes some tens of milliseconds, which the planned faults would rarely hit. */
-function disturb(world: OperatorWorld, target: Site, command: Command<void>, chance: Prng): void {
+function disturb(deployment: Deployment, target: Site, command: Command<void>, chance: Prng): void {
   const soon = (strike: () => void): void =>
-    world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
+    deployment.world.simulation.after(chance.between(1, chance.pick([20, 60, 200])), strike)
   if (chance.chance(0.5)) soon(() => command.kill())
   // A block-level clone counts on knowing every fault in advance.
-  if (chance.chance(0.25) && !world.plan.steps.some(({ name }) => name === 'clone')) {
+  if (chance.chance(0.25) && !deployment.plan.steps.some(({ name }) => name === 'clone')) {
     const [id, how] = [chance.pick(target.cluster.ids), chance.pick(['kill', 'cut'] as const)]
     soon(() => {
-      world.note(`${how} node ${id} of ${target.name}`)
-      target.crash(id, how, 100)
+      deployment.world.note(`${how} node ${id} of ${target.name}`)
+      target.cluster.crash(id, how, 100)
     })
   }
 }

@@ -10,19 +10,19 @@ const ACTION_RUNS = { trim, 'set-retention': setRetention, 'set-tiering': setTie
 
 /** Resolves when the step is over. What it draws does not depend on the other steps, so that they can be left out. */
 export async function takeStep(cast: Cast, step: Step): Promise<void> {
-  const { world, job } = cast
-  const { simulation, store } = world
+  const { deployment, job } = cast
+  const { simulation, store } = deployment.world
   const { name, index, atMs } = step
   const chance = simulation.chance.split(`step ${index}`)
-  await world.sleep(atMs)
-  world.note(`step ${index}: ${name}`)
+  await deployment.world.sleep(atMs)
+  deployment.world.note(`step ${index}: ${name}`)
   switch (name) {
     case 'trim':
     case 'set-retention':
     case 'set-tiering':
     case 'clone': {
-      const targets = world.liveSites.flatMap((site) =>
-        site.openTopics.map((topic): Target => ({ world, site, topic })),
+      const targets = deployment.liveSites.flatMap((site) =>
+        site.openTopics.map((topic): Target => ({ deployment, site, topic })),
       )
       if (targets.length > 0) await ACTION_RUNS[name](chance.pick(targets), chance)
       return
@@ -46,18 +46,18 @@ export async function takeStep(cast: Cast, step: Step): Promise<void> {
     default: {
       const durationMs = chance.between(200, 3_000)
       sufferFor(simulation, store, STORE_FAULT_SETTINGS[name](chance), durationMs)
-      await world.sleep(durationMs)
+      await deployment.world.sleep(durationMs)
       // Most requests that got no answer fail now; the others wait for their timeout.
       if (chance.chance(0.8)) simulation.network.heal()
     }
   }
 }
 
-function crash({ world }: Cast, name: 'kill-node' | 'cut-node' | 'cut-cluster', chance: Prng): void {
-  if (world.liveSites.length === 0) return
-  const site = chance.pick(world.liveSites)
+function crash({ deployment }: Cast, name: 'kill-node' | 'cut-node' | 'cut-cluster', chance: Prng): void {
+  if (deployment.liveSites.length === 0) return
+  const site = chance.pick(deployment.liveSites)
   const { ids } = site.cluster
   for (const id of name === 'cut-cluster' ? ids : [chance.pick(ids)]) {
-    site.crash(id, name === 'kill-node' ? 'kill' : 'cut', chance.between(1, 1_500))
+    site.cluster.crash(id, name === 'kill-node' ? 'kill' : 'cut', chance.between(1, 1_500))
   }
 }

@@ -1,7 +1,6 @@
-// Planted bugs of consumer groups and share groups, at least one for each invariant.
+// Planted bugs of share groups, at least one for each invariant.
 
 import { PartitionShareSource } from '../../../../src/broker/share-source.ts'
-import { ConsumerGroup } from '../../../../src/groups/consumer/consumer-group.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { AcknowledgeType } from '../../../../src/protocol/messages/share-acknowledge.ts'
 import { DeadLetterTopics } from '../../../../src/share/dead-letters/dead-letter-topics.ts'
@@ -9,38 +8,11 @@ import { DeliveryWindow } from '../../../../src/share/delivery/delivery-window.t
 import { StateWriter } from '../../../../src/share/delivery/state-writer.ts'
 import { StableRecords } from '../../../../src/partition/transactions/stable-records.ts'
 import type { Bug } from '../../world/bug.ts'
-import { replace, replaceGetter } from '../../world/replace.ts'
+import { replace } from '../../world/replace.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'kill-leader', 'depose-leader'] } as const
 
-const OF_CONSUMERS: readonly Bug[] = [
-  {
-    name: 'assigned-before-revoked',
-    what: 'a partition is assigned to its next owner while the last one is still revoking it',
-    plant: () => replace(ConsumerGroup.prototype, 'ownerOf', () => undefined),
-  },
-  {
-    name: 'fenced-member-commits',
-    what: 'a member that was removed from a consumer group can still commit offsets',
-    nodes: 1,
-    plant: () => replace(ConsumerGroup.prototype, 'checkCommit', () => ErrorCode.NONE),
-  },
-  {
-    name: 'sessions-not-restarted',
-    what: 'a new coordinator starts no timers for the members that it inherits',
-    nodes: 3,
-    needs: FAILOVERS,
-    plant: () => replace(ConsumerGroup.prototype, 'start', () => undefined),
-  },
-  {
-    name: 'new-partitions-unassigned',
-    what: 'a consumer group does not notice that its topic has grown',
-    plant: () =>
-      replaceGetter(Object.getPrototypeOf(ConsumerGroup.prototype) as ConsumerGroup, 'haveTopicsChanged', () => false),
-  },
-]
-
-const OF_QUEUES: readonly Bug[] = [
+export const QUEUE_BUGS: readonly Bug[] = [
   {
     name: 'accept-not-durable',
     what: 'an acknowledgement is confirmed before the share coordinator has stored it',
@@ -112,9 +84,4 @@ const OF_QUEUES: readonly Bug[] = [
         return refusal
       }),
   },
-]
-
-export const GROUP_BUGS: readonly Bug[] = [
-  ...OF_CONSUMERS.map((bug): Bug => ({ ...bug, mode: 'groups', group: 'consumer' })),
-  ...OF_QUEUES.map((bug): Bug => ({ ...bug, mode: 'groups', group: 'share' })),
 ]

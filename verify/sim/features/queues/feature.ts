@@ -2,7 +2,6 @@
 
 import { asLogId } from '../../../../src/base/brand.ts'
 import { describeShareGroupOffsets } from '../../../../src/protocol/messages/describe-share-group-offsets.ts'
-import { incrementalAlterConfigs } from '../../../../src/protocol/messages/incremental-alter-configs.ts'
 import { produce } from '../../../../src/protocol/messages/produce.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
@@ -10,29 +9,64 @@ import type { Client } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
 import { builderOf, produceBody, TransactionalProducer } from '../../client/producer.ts'
 import { offsetOf } from '../../client/fetch.ts'
-import { STAGE_MS_MAX, stuck, type Workload } from '../../world/feature.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
-import { grow } from '../consumers/feature.ts'
+import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import type { World } from '../../world/world.ts'
 import { checkQueue, type Job, type QueueHistory } from './deliveries.ts'
 import { LOCK_MS, QUEUE, type QueueView, SHARE_GROUP, ShareMember } from './share-member.ts'
-import { StaleLeader } from './stale-leader.ts'
+import { StaleLeader, withStaleLeader } from './stale-leader.ts'
+import { GROUP_RESOURCE, grow, setConfigs, TOPIC_RESOURCE } from '../../client/admin.ts'
+import { groupConfigs } from '../../client/group-timers.ts'
+import { QUEUE_BUGS } from './bugs.ts'
 
 const DEAD_LETTERS = { topic: 'dlq.jobs', partition: 0 }
 const PARTITIONS_MAX = 2
 const MEMBERS = 3
-const GROUP_RESOURCE = 32
 
-export class QueueWorkload implements Workload, QueueView {
-  readonly topics: Workload['topics']
+export const queues: Feature = {
+  name: 'queues',
+  bugs: QUEUE_BUGS,
+  releases: 'recent',
+  moments: ['acquire done', 'acknowledge', 'acknowledge', 'acknowledge done', 'acknowledge done'],
+  counters: [
+    'deliveries',
+    'redeliveries',
+    'confirmed accepts',
+    'confirmed releases',
+    'confirmed rejects',
+    'renewals',
+    'refused acknowledgements',
+    'dead letters',
+    'aborted transactions',
+    'fetches from a deposed leader',
+  ],
+  configs: ({ seed }) => ({
+    ...groupConfigs('share', seed),
+    'group.share.min.record.lock.duration.ms': String(LOCK_MS),
+    'share.coordinator.state.topic.num.partitions': '1',
+    'share.coordinator.state.topic.segment.bytes': '4096',
+    'share.coordinator.snapshot.update.records.per.snapshot': '5',
+    'share.coordinator.state.topic.prune.interval.ms': '500',
+    'share.coordinator.cold.partition.snapshot.interval.ms': '1000',
+    'transaction.state.log.num.partitions': '1',
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200',
+  }),
+  plan: (plan, chance) => withStaleLeader(plan, chance.split('stale leader')),
+  create: (world) => new QueueWorkload(world),
+}
+
+class QueueWorkload implements FeatureRun, QueueView {
+  readonly groups = [{ name: SHARE_GROUP, kind: 'share' }] as const
+  readonly topics: readonly FeatureTopic[]
   readonly history: QueueHistory
   readonly staleLeader: StaleLeader
-  readonly #world: WorkloadWorld
+  readonly #world: World
   readonly #chance: Prng
   #partitions: number
   #failures = 0
+  isChecked = false
   #background: Promise<unknown> = Promise.resolve()
 
-  constructor(world: WorkloadWorld) {
+  constructor(world: World) {
     const chance = world.simulation.chance.split('queue')
     const isTiered = world.plan.tiering !== undefined
     const settings = {
@@ -57,7 +91,12 @@ export class QueueWorkload implements Workload, QueueView {
     this.staleLeader = new StaleLeader(world, this.history)
     const policy = settings.isCompacted ? { 'cleanup.policy': 'compact' } : {}
     this.topics = [
-      { name: QUEUE, partitions: this.#partitions, configs: isTiered ? tieredConfigs(chance) : policy },
+      {
+        name: QUEUE,
+        partitions: this.#partitions,
+        configs: isTiered ? tieredConfigs(chance) : policy,
+        hasSchema: true,
+      },
       ...(settings.hasDeadLetters ? [{ name: DEAD_LETTERS.topic, partitions: 1 }] : []),
     ]
   }
@@ -100,21 +139,22 @@ export class QueueWorkload implements Workload, QueueView {
     this.staleLeader.arm()
   }
 
-  async finish(): Promise<void> {
+  async check(): Promise<void> {
     const world = this.#world
-    let isDrained = (await world.stage(this.#background, STAGE_MS_MAX, stuck('the producers'))) && (await this.#drain())
+    let isDrained = (await world.stage(this.#background, 'the producers')) && (await this.#drain())
     if (isDrained && world.plan.lastCut) {
       // What was confirmed must not come back. New records make the members fetch past it.
-      for (const node of world.rig.nodes) node.powerCut(0)
+      for (const node of world.cluster.nodes) node.powerCut(0)
       isDrained = await this.#drain((client, partition) => this.#produce(client, partition))
     }
     for (const problem of checkQueue(this.history, isDrained)) world.report(problem)
     world.count('dead letters', this.history.deadLetters.size)
+    this.isChecked = true
   }
 
   #fill(slot: number): void {
     const again = (): void => {
-      if (this.#world.problems.length === 0) this.#fill(slot)
+      if (this.#world.problems.length === 0 && !this.isChecked) this.#fill(slot)
     }
     void this.#world.spawn(`share-${slot}`, (client) => new ShareMember(client, this).run(), again).then(again)
   }
@@ -122,7 +162,7 @@ export class QueueWorkload implements Workload, QueueView {
   async #configure(client: Client): Promise<void> {
     const { isReadCommitted, deliveryLimit, backoffMs, hasDeadLetters } = this.history.settings
     if (hasDeadLetters) {
-      await setConfigs(client, 2, DEAD_LETTERS.topic, { 'errors.deadletterqueue.group.enable': 'true' })
+      await setConfigs(client, TOPIC_RESOURCE, DEAD_LETTERS.topic, { 'errors.deadletterqueue.group.enable': 'true' })
     }
     await setConfigs(client, GROUP_RESOURCE, SHARE_GROUP, {
       'share.auto.offset.reset': 'earliest',
@@ -214,7 +254,7 @@ export class QueueWorkload implements Workload, QueueView {
       await letters.catchUp(client)
       for (const { token } of letters.batches.flatMap(({ entries }) => entries)) this.history.deadLetters.add(token)
     })
-    return this.#world.stage(drained, STAGE_MS_MAX, () => ({ name: 'record-stuck', where: SHARE_GROUP, text }))
+    return this.#world.stage(drained, () => ({ name: 'record-stuck', where: SHARE_GROUP, text }))
   }
 }
 
@@ -228,30 +268,4 @@ async function startOffsetOf(client: Client, partition: number): Promise<number>
   })
   const found = response?.groups[0]?.topics[0]?.partitions[0]
   return found?.errorCode === 0 ? found.startOffset : -1
-}
-
-/** Sets them through every node, so that each has applied them. A cluster that is being upgraded refuses them at first. */
-async function setConfigs(
-  client: Client,
-  resourceType: number,
-  resourceName: string,
-  values: Readonly<Record<string, string>>,
-): Promise<void> {
-  const configs = Object.entries(values).map(([name, value]) => ({ name, value, configOperation: 0 }))
-  const { plan, rig } = client.world
-  for (const { id } of rig.nodes) {
-    for (;;) {
-      const { outcome, isRetriable, response } = await client.call(incrementalAlterConfigs, {
-        to: id,
-        version: 1,
-        body: { resources: [{ resourceType, resourceName, configs }], validateOnly: false },
-        errorOf: ({ responses }) => responses[0]!.errorCode,
-      })
-      if (outcome === 'NONE') break
-      if (!isRetriable && plan.builds === undefined) {
-        throw new Error(`configs of ${resourceName}: ${response?.responses[0]?.errorMessage}`)
-      }
-      await client.sleep(100)
-    }
-  }
 }

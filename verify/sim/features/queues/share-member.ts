@@ -11,13 +11,15 @@ import { parseBatches } from '../../client/fetch.ts'
 import type { Delivery, QueueHistory, Verdict } from './deliveries.ts'
 import type { StaleLeader } from './stale-leader.ts'
 
-export const SHARE_GROUP = 'workers'
+export const SHARE_GROUP = 'sharers'
 export const QUEUE = 'jobs'
 export const LOCK_MS = 1_000
 
 export interface QueueView {
   readonly history: QueueHistory
   readonly staleLeader: Pick<StaleLeader, 'strike'>
+  /** The final check is over, so the members leave. */
+  readonly isChecked: boolean
   /** See `Delivery.memory`. */
   memoryOf(topicId: string, partition: number): string
   /** A request failed, after which a leader may have reloaded its state. */
@@ -107,7 +109,7 @@ export class ShareMember {
 
   async #consume(): Promise<void> {
     const client = this.#client
-    while (!client.misbehaves(0.015)) {
+    while (!this.#view.isChecked && !client.misbehaves(0.015)) {
       const leaders = new Map<number, number[]>()
       for (const partition of this.#assigned) {
         const nodeId = await client.locate({ topic: QUEUE, partition })

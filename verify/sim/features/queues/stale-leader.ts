@@ -3,8 +3,8 @@
 // leader, the member's locks have expired, and the member fetches from it again. Random faults almost never line up like this.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import type { WorkloadPlan } from '../../cluster/aimed-plan.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { Plan } from '../../cluster/plan.ts'
+import type { World } from '../../world/world.ts'
 import type { Delivery, QueueHistory } from './deliveries.ts'
 
 const MOMENT = 'hold records'
@@ -17,7 +17,7 @@ const PAUSE_MS_MAX = 3_000
 const CUT_AFTER_PAUSE_MS = 400
 
 /** Adds the fault to some of the plans with several nodes. */
-export function withStaleLeader(plan: WorkloadPlan, chance: Prng): WorkloadPlan {
+export function withStaleLeader(plan: Plan, chance: Prng): Plan {
   if (plan.nodes === 1 || !chance.chance(SEED_SHARE)) return plan
   const atMs = chance.between(150, 1_500)
   return {
@@ -28,11 +28,11 @@ export function withStaleLeader(plan: WorkloadPlan, chance: Prng): WorkloadPlan 
 }
 
 export class StaleLeader {
-  readonly #world: WorkloadWorld
+  readonly #world: World
   readonly #history: QueueHistory
   #isArmed = false
 
-  constructor(world: WorkloadWorld, history: QueueHistory) {
+  constructor(world: World, history: QueueHistory) {
     this.#world = world
     this.#history = history
   }
@@ -46,7 +46,7 @@ export class StaleLeader {
   /** A member holds these records of the node. Undefined unless the fault strikes; it then resolves when the member is to fetch. */
   strike(nodeId: number, held: readonly Delivery[]): Promise<void> | undefined {
     const tokens = new Set(held.map(({ token }) => token).filter((token) => !token.endsWith('poison')))
-    const host = this.#world.rig.machines[nodeId - 1]!.host
+    const host = this.#world.cluster.machines[nodeId - 1]!.host
     if (!this.#isArmed || !this.#world.isFaulty || tokens.size === 0) return undefined
     if (!host.alive || host.paused) return undefined
     this.#isArmed = false
@@ -56,8 +56,8 @@ export class StaleLeader {
   async #depose(nodeId: number, tokens: ReadonlySet<string>): Promise<void> {
     const world = this.#world
     const { network } = world.simulation
-    const { host } = world.rig.machines[nodeId - 1]!
-    const ways = world.rig.machines
+    const { host } = world.cluster.machines[nodeId - 1]!
+    const ways = world.cluster.machines
       .filter(({ id }) => id !== nodeId)
       .flatMap(({ host: { name } }) => [[host.name, name] as const, [name, host.name] as const])
     const isFinished = ({ token, acknowledgement }: Delivery): boolean =>

@@ -11,7 +11,7 @@ import { replace } from '../../world/replace.ts'
 
 const FAILOVERS = { faults: ['kill-leader', 'depose-leader', 'depose-leader'] } as const
 
-const OF_THE_REGISTRY: readonly Bug[] = [
+export const REGISTRY_BUGS: readonly Bug[] = [
   {
     name: 'retired-id-forgotten',
     what: 'the registry forgets the id of a permanently deleted schema',
@@ -70,5 +70,3 @@ const OF_THE_REGISTRY: readonly Bug[] = [
       }),
   },
 ]
-
-export const REGISTRY_BUGS: readonly Bug[] = OF_THE_REGISTRY.map((bug) => ({ ...bug, mode: 'registry' }))

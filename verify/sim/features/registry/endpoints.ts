@@ -2,14 +2,12 @@
 
 import type { Env } from '../../../../src/env/env.ts'
 import { sleepFor } from '../../../../src/env/retry.ts'
-import type { Workers } from '../../../../src/env/workers.ts'
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { RegistryHttpRequest } from '../../../../src/schema-registry/rest/api.ts'
 import type { Requester } from '../../../../src/security/authorizer.ts'
-import { Chronik } from '../../../../src/server/chronik.ts'
-import { replace } from '../../world/replace.ts'
+import type { Chronik } from '../../../../src/server/chronik.ts'
 import type { Client } from '../../client/client.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 
 /** `unserved`: certainly without effect. `unknown`: it may have had an effect, or may still have one. */
 export type RestReply =
@@ -34,38 +32,23 @@ const ASKER: Requester = {
   via: 'http',
 }
 
-export class RegistryEndpoints {
-  readonly #services = new Map<number, Chronik['registry']>()
-
-  /** Returns what undoes this. */
-  attach(world: WorkloadWorld): () => void {
-    return replace(Chronik, 'start', async (_self, original, [options]) => {
-      const [nodeId, env] = [options!.nodeId!, options!.env!]
-      const workers = slowWorkers(world, env, nodeId)
-      const node = await original({ ...options!, env: { ...env, workers } })
-      this.#services.set(nodeId, node.registry)
-      return node
-    })
-  }
-
-  async call(client: Client, { line, body, nodeId }: RestCall): Promise<RestReply> {
-    const { world, chance } = client
-    const node = nodeId === undefined ? chance.pick(world.rig.nodes) : world.rig.nodes[nodeId - 1]!
-    const service = this.#services.get(node.id)
-    if (!node.isUp || service === undefined) return { kind: 'unserved' }
-    const [method = '', path = '', query = ''] = line.split(/[ ?]/)
-    const request = { method, path, query, body: body === undefined ? '' : JSON.stringify(body) }
-    const { starts } = node
-    world.requests += 1
-    const late = client.sleep(TIMEOUT_MS).then(() => UNKNOWN)
-    const answered = await Promise.race([answer(service, request), late])
-    const reply = node.runs(starts) ? answered : UNKNOWN
-    if (method === 'GET') return reply
-    client.note(`${line} at node ${node.id}: ${JSON.stringify(reply).slice(0, 90)}`)
-    if (reply.kind === 'ok') world.reach('change done', node.id)
-    if (reply.kind === 'unknown') world.count('unknown outcomes')
-    return reply
-  }
+export async function callRegistry(client: Client, { line, body, nodeId }: RestCall): Promise<RestReply> {
+  const { world, chance } = client
+  const node = nodeId === undefined ? chance.pick(world.cluster.nodes) : world.cluster.machines[nodeId - 1]!
+  const service = node.running?.registry
+  if (!node.isUp || service === undefined) return { kind: 'unserved' }
+  const [method = '', path = '', query = ''] = line.split(/[ ?]/)
+  const request = { method, path, query, body: body === undefined ? '' : JSON.stringify(body) }
+  const { starts } = node
+  world.operations += 1
+  const late = client.sleep(TIMEOUT_MS).then(() => UNKNOWN)
+  const answered = await Promise.race([answer(service, request), late])
+  const reply = node.runs(starts) ? answered : UNKNOWN
+  if (method === 'GET') return reply
+  client.note(`${line} at node ${node.id}: ${JSON.stringify(reply).slice(0, 90)}`)
+  if (reply.kind === 'ok') world.reach('change done', node.id)
+  if (reply.kind === 'unknown') world.count('unknown outcomes')
+  return reply
 }
 
 async function answer(service: Chronik['registry'], request: RegistryHttpRequest): Promise<RestReply> {
@@ -80,9 +63,9 @@ async function answer(service: Chronik['registry'], request: RegistryHttpRequest
   return { kind: 'refused', code }
 }
 
-function slowWorkers(world: WorkloadWorld, env: Env, nodeId: number): Workers {
+export function withSlowWorkers(world: World, env: Env, nodeId: number): Env {
   const chance = world.simulation.chance.split(`workers ${nodeId} ${world.nowMs}`)
-  return {
+  const workers: Env['workers'] = {
     start(...args) {
       const thread = env.workers.start(...args)
       return {
@@ -96,4 +79,5 @@ function slowWorkers(world: WorkloadWorld, env: Env, nodeId: number): Workers {
       }
     },
   }
+  return { ...env, workers }
 }

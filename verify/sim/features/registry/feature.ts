@@ -1,51 +1,57 @@
-// The registry simulation: clients change and read the schema registry through all nodes, and produce to a topic that validates ids.
+// The schema registry: clients change and read it through all nodes, and produce to a topic that validates ids.
 
 import { SCHEMAS_TOPIC } from '../../../../src/controller/internal-topics.ts'
 import { tieredConfigs } from '../../cluster/bucket.ts'
-import type { SeedOptions, SeedResult } from '../../runner/summary.ts'
 import type { Client } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
-import { runWorkload, STAGE_MS_MAX, stuck, type Workload } from '../../world/feature.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
-import { RegistryEndpoints } from './endpoints.ts'
-import { SchemaLedger } from './ledger.ts'
+import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import type { World } from '../../world/world.ts'
+import { setConfigs, TOPIC_RESOURCE } from '../../client/admin.ts'
+import { REGISTRY_BUGS } from './bugs.ts'
+import { callRegistry, withSlowWorkers } from './endpoints.ts'
+import { bodyOf, SchemaLedger } from './ledger.ts'
 import { OwnedSubject } from './owned-subject.ts'
 import { failSomeIdChecks, VALIDATED_TOPIC, ValidatedProducer } from './producer.ts'
 import { SharedSubject } from './shared-subject.ts'
 
-export function runRegistrySeed(options: SeedOptions): Promise<SeedResult> {
-  const endpoints = new RegistryEndpoints()
-  // No released build has the registry.
-  return runWorkload(
-    { ...options, builds: 'one' },
-    {
-      moments: ['check', 'check', 'change done', 'produce'],
-      counters: [
-        ...['registrations', 'incompatible schemas', 'soft deletions', 'permanent deletions'],
-        ...['config changes', 'refused imports', 'unknown outcomes', 'refused batches'],
-        ...['unchecked batches', 'compacted registry records'],
-      ],
-      configs: {
-        'log.roll.ms': '400',
-        'log.cleaner.backoff.ms': '300',
-        'log.cleaner.delete.retention.ms': options.seed % 2 === 0 ? '0' : '500',
-      },
-      instrument: (world) => [endpoints.attach(world), failSomeIdChecks(world)],
-      create: (world) => new RegistryWorkload(world, new SchemaLedger(world, endpoints)),
-    },
-  )
+export const registry: Feature = {
+  name: 'registry',
+  bugs: REGISTRY_BUGS,
+  moments: ['check', 'check', 'change done', 'produce'],
+  counters: [
+    'registrations',
+    'incompatible schemas',
+    'soft deletions',
+    'permanent deletions',
+    'config changes',
+    'refused imports',
+    'unknown outcomes',
+    'refused batches',
+    'unchecked batches',
+    'compacted registry records',
+  ],
+  configs: ({ seed }) => ({
+    'log.roll.ms': '400',
+    'log.cleaner.backoff.ms': '300',
+    'log.cleaner.delete.retention.ms': seed % 2 === 0 ? '0' : '500',
+  }),
+  create(world) {
+    world.cluster.wraps.push((env, nodeId) => withSlowWorkers(world, env, nodeId))
+    world.instrument(failSomeIdChecks(world))
+    return new RegistryWorkload(world, new SchemaLedger(world))
+  },
 }
 
-class RegistryWorkload implements Workload {
-  readonly topics: Workload['topics']
-  readonly #world: WorkloadWorld
+class RegistryWorkload implements FeatureRun {
+  readonly topics: readonly FeatureTopic[]
+  readonly #world: World
   readonly #ledger: SchemaLedger
   readonly #shared: SharedSubject
   readonly #owned: OwnedSubject[] = []
   readonly #producer: ValidatedProducer
   readonly #clients: Promise<void>[] = []
 
-  constructor(world: WorkloadWorld, ledger: SchemaLedger) {
+  constructor(world: World, ledger: SchemaLedger) {
     const chance = world.simulation.chance.split('workload')
     const tiered = world.plan.tiering === undefined ? {} : tieredConfigs(chance)
     this.topics = [{ ...VALIDATED_TOPIC, configs: { ...VALIDATED_TOPIC.configs, ...tiered } }]
@@ -53,6 +59,23 @@ class RegistryWorkload implements Workload {
     this.#ledger = ledger
     this.#shared = new SharedSubject(ledger, `${VALIDATED_TOPIC.name}-value`)
     this.#producer = new ValidatedProducer(ledger, this.#shared)
+  }
+
+  /** The topics of other features validate schema ids too, all with one schema. */
+  async setUp(): Promise<void> {
+    const world = this.#world
+    const topics = world.topics.filter(({ hasSchema }) => hasSchema)
+    if (topics.length === 0) return
+    await world.spawn('registrar', async (client) => {
+      const schema = this.#ledger.newSchema(client.chance)
+      for (const { name } of topics) {
+        const call = { line: `POST /subjects/${name}-value/versions`, body: bodyOf(schema) }
+        let reply = await callRegistry(client, call)
+        for (; reply.kind !== 'ok'; reply = await callRegistry(client, call)) await client.backOff()
+        world.schemaId = this.#ledger.acknowledge(reply.json, schema).id
+        await setConfigs(client, TOPIC_RESOURCE, name, VALIDATED_TOPIC.configs)
+      }
+    })
   }
 
   start(): void {
@@ -65,17 +88,16 @@ class RegistryWorkload implements Workload {
     this.#repeat('reader', (client) => this.#producer.follow(client))
   }
 
-  async finish(): Promise<void> {
+  async check(): Promise<void> {
     const world = this.#world
-    world.phase = 'ending'
-    if (!(await world.stage(Promise.all(this.#clients), STAGE_MS_MAX, stuck('the clients')))) return
+    if (!(await world.stage(Promise.all(this.#clients), 'the clients'))) return
     const check = (where: string): Promise<boolean> => {
       const checked = world.spawn('checker', (client) => this.#check(client))
-      return world.stage(checked, STAGE_MS_MAX, stuck(where))
+      return world.stage(checked, where)
     }
     if (!(await check('the check'))) return
     // Every table is rebuilt from what compaction has left.
-    for (const node of world.rig.nodes) node.powerCut(20)
+    for (const node of world.cluster.nodes) node.powerCut(20)
     await check('the check after a power cut')
   }
 
@@ -84,7 +106,7 @@ class RegistryWorkload implements Workload {
     const main = async (client: Client): Promise<void> => {
       while (world.phase !== 'ending') {
         await step(client)
-        await client.backOff()
+        await client.sleep(client.chance.pick([5, 40, 120]) * world.plan.leisure)
       }
     }
     this.#clients.push(world.spawn(role, main))
@@ -95,16 +117,16 @@ class RegistryWorkload implements Workload {
     this.#owned.push(subject)
     while (subject.isCertain && this.#world.phase !== 'ending') {
       await subject.step(client)
-      await client.sleep(client.chance.pick([1, 10, 60]))
+      await client.sleep(client.chance.pick([1, 10, 60]) * this.#world.plan.leisure)
     }
   }
 
   async #check(client: Client): Promise<void> {
     const world = this.#world
-    await world.until(() => world.rig.nodes.every(({ isUp }) => isUp))
+    await world.until(() => world.cluster.isServing)
     await this.#shared.registerOne(client)
     for (const subject of [this.#shared, ...this.#owned]) {
-      for (const { id } of world.rig.nodes) {
+      for (const id of world.cluster.ids) {
         while (!(await subject.check(client, id))) await client.backOff()
       }
     }

@@ -3,8 +3,8 @@
 import type { Prng } from '../../../../src/env/sim/prng.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { Client } from '../../client/client.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
-import type { RegistryEndpoints, RestCall, RestReply } from './endpoints.ts'
+import type { World } from '../../world/world.ts'
+import { callRegistry } from './endpoints.ts'
 
 /** An Avro record of two fields with defaults. The field `unique` is in no other schema. */
 export interface TestSchema {
@@ -38,25 +38,19 @@ function schemaOf(json: unknown): TestSchema {
 }
 
 export class SchemaLedger {
-  readonly world: WorkloadWorld
+  readonly world: World
   /** Those that were acknowledged in owned subjects, including deleted ones. The shared subject never has them. */
   readonly owned: SeenVersion[] = []
-  readonly #endpoints: RegistryEndpoints
   readonly #uniqueById = new Map<number, string>()
   #serial = 0
 
-  constructor(world: WorkloadWorld, endpoints: RegistryEndpoints) {
+  constructor(world: World) {
     this.world = world
-    this.#endpoints = endpoints
   }
 
   newSchema(chance: Prng): TestSchema {
     const type = chance.pick(['int', 'string'] as const)
     return { unique: `s${++this.#serial}`, field: chance.pick(['a', 'b']), type }
-  }
-
-  call(client: Client, call: RestCall): Promise<RestReply> {
-    return this.#endpoints.call(client, call)
   }
 
   report(name: ProblemName, where: string, text: string): void {
@@ -75,7 +69,7 @@ export class SchemaLedger {
   /** Including soft-deleted versions. Undefined: there was no response. */
   async list(client: Client, subject: string, nodeId?: number): Promise<SeenVersion[] | undefined> {
     const line = `GET /schemas?subjectPrefix=${subject}&deleted=true`
-    const reply = await this.call(client, { line, nodeId })
+    const reply = await callRegistry(client, { line, nodeId })
     if (reply.kind === 'refused') throw new Error(`${line}: unexpected ${reply.code}`)
     if (reply.kind !== 'ok') return undefined
     return (reply.json as readonly unknown[]).map((json) => this.#versionOf(json))
@@ -83,7 +77,7 @@ export class SchemaLedger {
 
   /** The id must exist. A replica may answer this without the leader. False: there was no response. */
   async lookUp(client: Client, id: number, nodeId?: number): Promise<boolean> {
-    const reply = await this.call(client, { line: `GET /schemas/ids/${id}`, nodeId })
+    const reply = await callRegistry(client, { line: `GET /schemas/ids/${id}`, nodeId })
     if (reply.kind === 'ok') this.#see(id, schemaOf(reply.json))
     if (reply.kind === 'refused') this.report('schema-lost', `id ${id}`, `error ${reply.code}`)
     return reply.kind === 'ok' || reply.kind === 'refused'

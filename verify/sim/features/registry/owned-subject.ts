@@ -5,6 +5,7 @@ import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { ProblemName } from '../../world/problems.ts'
 import type { Client } from '../../client/client.ts'
 import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
+import { callRegistry } from './endpoints.ts'
 
 type Modelled = Omit<SeenVersion, 'id'> & { readonly id?: number }
 
@@ -140,10 +141,10 @@ export class OwnedSubject {
   async #change(client: Client, change: Change): Promise<unknown> {
     const ledger = this.#ledger
     const { line, refusal, counter, after = this.#versions } = change
-    let reply = await ledger.call(client, change)
+    let reply = await callRegistry(client, change)
     while (reply.kind === 'unserved') {
       await client.backOff()
-      reply = await ledger.call(client, change)
+      reply = await callRegistry(client, change)
     }
     if (reply.kind === 'unknown') return void (this.#otherwise = after)
     const code = reply.kind === 'refused' ? reply.code : undefined

@@ -9,12 +9,12 @@ import { replace } from '../../world/replace.ts'
 import type { Client } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
 import { produceBody } from '../../client/producer.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 import type { SchemaLedger } from './ledger.ts'
 import type { SharedSubject } from './shared-subject.ts'
 
 export const VALIDATED_TOPIC = {
-  name: 'events',
+  name: 'clicks',
   partitions: 1,
   configs: { 'confluent.value.schema.validation': 'true' },
 }
@@ -23,7 +23,7 @@ const INVALID_KEY = 'invalid'
 const UNASSIGNED_ID = 1_000_000
 
 /** A batch waits for the registry for longer than a seed's faults last, so some checks are made to fail. Returns what undoes this. */
-export function failSomeIdChecks(world: WorkloadWorld): () => void {
+export function failSomeIdChecks(world: World): () => void {
   const chance = world.simulation.chance.split('id checks')
   return replace(SchemaRegistry.prototype, 'run', (_self, original, [command, requester]) =>
     command.kind === 'validateId' && world.isFaulty && chance.chance(0.1)

@@ -3,6 +3,7 @@
 import { RegistryErrorCode } from '../../../../src/schema-registry/errors.ts'
 import type { Client } from '../../client/client.ts'
 import { areCompatible, bodyOf, type SchemaLedger, type SeenVersion } from './ledger.ts'
+import { callRegistry } from './endpoints.ts'
 
 export class SharedSubject {
   readonly #ledger: SchemaLedger
@@ -55,7 +56,7 @@ export class SharedSubject {
     const ledger = this.#ledger
     const schema = ledger.newSchema(client.chance)
     const line = `POST /subjects/${this.#name}/versions`
-    const reply = await ledger.call(client, { line, body: bodyOf(schema) })
+    const reply = await callRegistry(client, { line, body: bodyOf(schema) })
     if (reply.kind === 'refused' && reply.code !== RegistryErrorCode.incompatibleSchema) {
       throw new Error(`${line}: unexpected ${reply.code}`)
     }

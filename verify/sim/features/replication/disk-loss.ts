@@ -2,15 +2,16 @@
 // An operator accepts that. All replicas were alike before, so one of each partition still holds everything: nothing may be missing.
 
 import type { SimNode } from '../../cluster/node.ts'
-import { isSettled, type Replicas } from './checks/convergence.ts'
+import { isSettled } from './checks/convergence.ts'
+import type { Workload } from './workload.ts'
 
 /** Virtual time in which all nodes must be whole again. */
 const ACCEPT_MS_MAX = 60_000
 const LOOK_EVERY_MS = 500
 
-export async function loseTwoDisks(all: Replicas): Promise<void> {
-  const { nodes, world } = all
-  const { simulation } = world
+export async function loseTwoDisks(workload: Workload): Promise<void> {
+  const { nodes } = workload.world.cluster
+  const { simulation } = workload.world
   const chance = simulation.chance.split('loss')
   const asked = chance.pick(nodes)
   const others = nodes.filter((node) => node !== asked)
@@ -22,12 +23,12 @@ export async function loseTwoDisks(all: Replicas): Promise<void> {
       simulation.after(chance.between(1, 4_000), () => node.kill())
     }
   }
-  await simulation.settle(acceptLosses(all, asked), { withinMs: ACCEPT_MS_MAX })
+  await simulation.settle(acceptLosses(workload, asked), { withinMs: ACCEPT_MS_MAX })
 }
 
 /** As an operator does, who accepts what the node shows until everything is whole. */
-async function acceptLosses(all: Replicas, asked: SimNode): Promise<void> {
-  const { simulation } = all.world
+async function acceptLosses(workload: Workload, asked: SimNode): Promise<void> {
+  const { simulation } = workload.world
   do {
     await new Promise<void>((resolve) => simulation.after(LOOK_EVERY_MS, resolve))
     const found = await asked.losses?.losses()
@@ -36,5 +37,5 @@ async function acceptLosses(all: Replicas, asked: SimNode): Promise<void> {
     if (newDisks.length + partitions.length > 0) {
       await asked.losses?.acceptLoss({ newDisks, partitions })
     }
-  } while (!isSettled(all))
+  } while (!isSettled(workload))
 }

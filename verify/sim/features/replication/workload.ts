@@ -1,10 +1,8 @@
-// What the clients of one seed share: the simulation, the history that they write, the problems that they meet, and the
-// phase in which the seed is.
+// What the clients of the replication feature share: the history that they record, what they expect to read, and their phase.
 
 import type { Env } from '../../../../src/env/env.ts'
 import type { Prng } from '../../../../src/env/sim/prng.ts'
-import type { Simulation } from '../../../../src/env/sim/simulation.ts'
-import { Cluster } from '../../../../src/client/cluster.ts'
+import type { Cluster } from '../../../../src/client/cluster.ts'
 import type { CallOutcome } from '../../../../src/chaos/history/history.ts'
 import { Recorder } from '../../../../src/chaos/history/recorder.ts'
 import { KafkaError, RequestError } from '../../../../src/client/client-error.ts'
@@ -13,10 +11,8 @@ import { sleepFor } from '../../../../src/env/retry.ts'
 import type { TieringPlan } from '../../cluster/bucket.ts'
 import type { Written } from './clients/compacted-topic.ts'
 import { ContentMaker } from './clients/record-content.ts'
-import { Invariants } from '../../invariants/raft.ts'
-import { nodeHost, NODE_PORT } from '../../cluster/node.ts'
-import type { Plan } from '../../cluster/plan.ts'
-import { textOf, type Problem } from '../../world/problems.ts'
+import { textOf } from '../../world/problems.ts'
+import type { World } from '../../world/world.ts'
 import { Served } from './checks/committed-reads.ts'
 import { watchWire } from './checks/response-order.ts'
 
@@ -28,17 +24,13 @@ export const PARTITIONS_MAX = 6
 /** A client's first retry comes no earlier, so what took less was asked for once. */
 const RETRY_MS_MIN = 40
 const REQUEST_TIMEOUT_MS = 2_000
-const PROBLEMS_MAX = 50
 const LEISURE_MS_MAX = 1_000
 
-export class World {
-  readonly simulation: Simulation
-  readonly plan: Plan
+export class Workload {
+  readonly world: World
   readonly recorder: Recorder
-  readonly invariants: Invariants
   readonly served: Served
   readonly content: ContentMaker
-  readonly problems: Problem[] = []
   /** Partitions that `TOPIC` surely has. */
   partitions = 0
   /**
@@ -64,27 +56,17 @@ export class World {
   lastStayed = 0
   readonly #clients = new Map<string, Client>()
 
-  constructor(simulation: Simulation, plan: Plan) {
-    this.simulation = simulation
-    this.plan = plan
-    const report = (problem: Problem): void => this.report(problem)
-    this.invariants = new Invariants(report)
-    this.served = new Served(this.invariants, report)
+  constructor(world: World) {
+    this.world = world
+    this.served = new Served(world.invariants, (problem) => world.report(problem))
     this.recorder = new Recorder(
-      () => simulation.nowMs,
+      () => world.nowMs,
       (body) => this.served.watch(body),
     )
-    this.content = new ContentMaker(simulation.chance.split('content'))
+    this.content = new ContentMaker(world.simulation.chance.split('content'))
   }
 
-  /** The same thing is reported once, however often it happens. */
-  report(problem: Problem): void {
-    const { name, where, text } = problem
-    const known = this.problems.some((p) => p.name === name && p.where === where && p.text === text)
-    if (!known && this.problems.length < PROBLEMS_MAX) this.problems.push(problem)
-  }
-
-  enter(phase: World['phase']): void {
+  enter(phase: Workload['phase']): void {
     this.phase = phase
     this.progress.clear()
     for (const client of this.#clients.values()) {
@@ -94,7 +76,7 @@ export class World {
 
   /** Where topics can be tiered from their beginning: not beside version 0.1.0, which has no tiered storage. */
   get tiering(): TieringPlan | undefined {
-    return this.plan.release === FIRST_RELEASE ? undefined : this.plan.tiering
+    return this.world.plan.release === FIRST_RELEASE ? undefined : this.world.plan.tiering
   }
 
   progressed(client: Client): void {
@@ -107,70 +89,59 @@ export class World {
    */
   spawn(role: string, main: (client: Client) => Promise<void>, generation = 1): Client {
     const name = generation === 1 ? role : `${role}.${generation}`
-    const host = this.simulation.host(role)
+    const host = this.world.simulation.host(role)
     const env = watchWire(host.boot(), (problem, text) => {
       // Version 0.1.0 does tell producers so.
-      const isKnown = problem === 'out-of-order' && this.plan.release === FIRST_RELEASE
-      if (!isKnown) this.report({ name: problem, where: name, text })
+      const isKnown = problem === 'out-of-order' && this.world.plan.release === FIRST_RELEASE
+      if (!isKnown) this.world.report({ name: problem, where: name, text })
     })
-    const chance = this.simulation.chance.split(`client ${name}`)
-    const cluster = this.cluster(env, name)
+    const chance = this.world.simulation.chance.split(`client ${name}`)
+    const options = { clientId: name, requestTimeoutMs: REQUEST_TIMEOUT_MS, connectTimeoutMs: 500 }
+    const cluster = this.world.cluster.client(env, options)
+    const ended = (): void => {
+      this.#clients.delete(role)
+      this.world.exposed.delete(role)
+    }
     const restart = (): void => {
       host.kill()
-      this.#clients.delete(role)
-      this.simulation.after(chance.between(1, 300), () => {
+      ended()
+      this.world.simulation.after(chance.between(1, 300), () => {
         if (this.phase === 'over') return
         this.spawn(role, main, generation + 1)
       })
     }
-    const client: Client = { world: this, role, name, env, cluster, chance, crash: restart }
+    const client: Client = { workload: this, role, name, env, cluster, chance }
     this.#clients.set(role, client)
-    main(client).then(
-      () => this.#clients.delete(role),
-      (error: unknown) => {
-        this.#clients.delete(role)
-        this.report({ name: 'client-failed', where: name, text: textOf(error) })
-      },
-    )
-    return client
-  }
-
-  cluster(env: Env, clientId: string): Cluster {
-    return new Cluster(env, {
-      bootstrap: Array.from({ length: this.plan.nodes }, (_, i) => ({ host: nodeHost(i + 1), port: NODE_PORT })),
-      clientId,
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
-      connectTimeoutMs: 500,
+    this.world.exposed.set(role, restart)
+    main(client).then(ended, (error: unknown) => {
+      ended()
+      this.world.report({ name: 'client-failed', where: name, text: textOf(error) })
     })
+    return client
   }
 
   running(): string[] {
     return [...this.#clients.keys()]
   }
-
-  crashClient(role: string): void {
-    this.#clients.get(role)?.crash()
-  }
 }
 
 export interface Client {
-  readonly world: World
+  readonly workload: Workload
   readonly role: string
   /** The process in the history: another one after each crash. */
   readonly name: string
   readonly env: Env
   readonly cluster: Cluster
   readonly chance: Prng
-  crash(): void
 }
 
 export const placeOf = (reader: string, partition: number): string => `${reader} in ${partition}`
 
-export function pause({ world, env }: Client, ms: number): Promise<void> {
+export function pause({ workload, env }: Client, ms: number): Promise<void> {
   // Nobody sleeps far into the time in which all must get something done.
   const longest = Math.max(ms, LEISURE_MS_MAX)
-  const leisurely = Math.min(ms * world.plan.leisure, longest)
-  return sleepFor(env.timers, world.phase === 'working' ? leisurely : ms)
+  const leisurely = Math.min(ms * workload.world.plan.leisure, longest)
+  return sleepFor(env.timers, workload.phase === 'working' ? leisurely : ms)
 }
 
 export interface Attempt<T> {

@@ -1,25 +1,34 @@
-// Three machines with shards in the simulation: they grow, crash, restart at the same moment and lose a disk.
-//   node verify/sim/features/shards/feature.ts [--seeds 5] [--seed 1] [--log] [--finds-bugs]
+// Three machines with shards, beside the main cluster: they grow, crash, restart at the same moment and lose a disk.
 
 import assert from 'node:assert/strict'
-import { mock } from 'node:test'
 import { ShardNode } from '../../../../src/cli/shards/shard-node.ts'
 import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { Cluster } from '../../../../src/client/cluster.ts'
 import { Producer } from '../../../../src/client/producer/producer.ts'
 import { StopOrder } from '../../../../src/peers/stop-order.ts'
-import { Simulation } from '../../../../src/env/sim/simulation.ts'
-import { commandLine } from '../../../../harness/command-line.ts'
+import type { Simulation } from '../../../../src/env/sim/simulation.ts'
 import { FOUNDERS, kafkaOf, SimMachine, STOP_WAIT_MS } from './machine.ts'
+import type { Feature } from '../../world/feature.ts'
+import { replace } from '../../world/replace.ts'
 
-const { values: options } = commandLine(import.meta.filename, {
-  options: {
-    seeds: { type: 'string', default: '5' },
-    seed: { type: 'string', default: '1' },
-    'finds-bugs': { type: 'boolean', default: false },
-    log: { type: 'boolean', default: false },
-  },
-})
+export const shards: Feature = {
+  name: 'shards',
+  isStandalone: true,
+  bugs: [
+    {
+      name: 'shards-skip-turn-agreement',
+      what: 'the shards of a machine do not agree on its turn to stop',
+      plant: () => replace(ShardNode.prototype, 'agreeOnTurn', (_self, _original, [own]) => Promise.resolve(own)),
+    },
+    {
+      name: 'shards-skip-stage-agreement',
+      what: 'a shard hands over its leaderships while another shard of its machine is still needed',
+      plant: () => replace(ShardNode.prototype, 'agreeOnStage', (_self, _original, [own]) => own),
+    },
+  ],
+  // A failed assertion is reported as a finding.
+  create: ({ simulation }) => ({ check: () => new Scenario(simulation).run() }),
+}
 
 const SHARDS = 3
 const PARTITIONS = 9
@@ -33,8 +42,8 @@ class Scenario {
   /** Records per partition. */
   #acknowledged = 0
 
-  constructor(seed: number) {
-    this.#simulation = new Simulation(seed, options.log ? { log: console.log } : {})
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation
     this.#machines = FOUNDERS.map((id) => new SimMachine(this.#simulation, id))
     this.#client = new Cluster(this.#simulation.host('client').boot(), { bootstrap: FOUNDERS.map(kafkaOf) })
   }
@@ -91,11 +100,14 @@ class Scenario {
   async #holdTogether(one: SimMachine, other: SimMachine): Promise<void> {
     await this.#finish('the stop', other.supervisor.stop())
     await this.#finish('the start', other.start(SHARDS - 1))
-    const handovers = mock.method(StopOrder.prototype, 'leave').mock
+    let handovers = 0
+    const stopCounting = replace(StopOrder.prototype, 'leave', (_self, original, args) => {
+      handovers += 1
+      return original(...args)
+    })
     const left = one.supervisor.leave()
-    await this.#pass(4_000)
-    handovers.restore()
-    assert.equal(handovers.callCount(), 0, 'a machine hands over while it is needed')
+    await this.#pass(4_000).finally(stopCounting)
+    assert.equal(handovers, 0, 'a machine hands over while it is needed')
     await this.#finish('the stop', other.supervisor.stop())
     await this.#finish('the shutdown', Promise.all([other.start(SHARDS), left]))
     await this.#finish('the stop', one.supervisor.stop())
@@ -169,29 +181,3 @@ const partitionsOf = ({ nodes }: SimMachine) => nodes.get(0)!.admin.partitionsOf
 const leadershipsOf = ({ nodes }: SimMachine): number =>
   [...nodes.values()].flatMap(({ nodeId, admin }) => admin.partitionsOf('t').filter(({ leader }) => leader === nodeId))
     .length
-
-async function runSeeds(first: number, count: number): Promise<void> {
-  for (let seed = first; seed < first + count; seed++) {
-    await new Scenario(seed).run().catch((cause: unknown) => {
-      throw new Error(`${String(cause)}\nnode verify/sim/features/shards/feature.ts --seeds 1 --seed ${seed} --log`, {
-        cause,
-      })
-    })
-  }
-}
-
-await runSeeds(Number(options.seed), Number(options.seeds))
-console.log(`${options.seeds} seeds passed`)
-
-const PLANTED_SEEDS_MAX = 30
-const PLANTED = [
-  { method: 'agreeOnTurn', symptom: /the restart of two machines does not finish/ },
-  { method: 'agreeOnStage', symptom: /hands over while it is needed/ },
-] as const
-
-for (const { method, symptom } of options['finds-bugs'] ? PLANTED : []) {
-  mock.method(ShardNode.prototype, method, (own: number) => own)
-  await assert.rejects(runSeeds(1, PLANTED_SEEDS_MAX), symptom)
-  mock.restoreAll()
-  console.log(`found the planted bug: shards skip ${method}`)
-}

@@ -223,7 +223,4 @@ const OF_WRITES: readonly Bug[] = [
   },
 ]
 
-export const TRANSACTION_BUGS: readonly Bug[] = [...OF_READS, ...OF_MARKERS, ...OF_WRITES].map((bug): Bug => ({
-  ...bug,
-  mode: 'transactions',
-}))
+export const TRANSACTION_BUGS: readonly Bug[] = [...OF_READS, ...OF_MARKERS, ...OF_WRITES]

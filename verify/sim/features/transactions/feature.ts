@@ -1,52 +1,55 @@
-// The transaction simulation: two read-process-write applications and a read_committed observer, while topics are trimmed, compacted and
+// Transactions: two read-process-write applications and a read_committed observer, while topics are trimmed, compacted and
 // tiered. `check.ts` judges what they saw.
 
 import { tieredConfigs } from '../../cluster/bucket.ts'
-import type { SeedOptions, SeedResult } from '../../runner/summary.ts'
 import { type Client, nameOf, type Place } from '../../client/client.ts'
 import { LogCopy } from '../../client/log-copy.ts'
-import type { WorkloadNeeds } from '../../cluster/aimed-plan.ts'
 import { type Batch, type Entry, offsetOf } from '../../client/fetch.ts'
-import { runWorkload, STAGE_MS_MAX, stuck, type Workload } from '../../world/feature.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { Feature, FeatureRun, FeatureTopic } from '../../world/feature.ts'
+import { STAGE_MS_MAX, type World } from '../../world/world.ts'
 import { checkTransactions } from './check.ts'
 import { emptyHistory } from './history.ts'
 import { runImporter } from './importer.ts'
 import { forbidOrphans, repeatMarkersLate } from './marker-faults.ts'
 import * as observing from './observer.ts'
 import { Processor } from './processor.ts'
+import { TRANSACTION_BUGS } from './bugs.ts'
 
 const { INPUTS, OUTPUT, TABLE } = observing
 
-export function transactionNeeds(options: SeedOptions): WorkloadNeeds {
-  return {
-    moments: ['end', 'end', 'end done', 'end done', 'produce', 'produce done', 'offsets', 'offsets done'],
-    configs: {
-      'transaction.state.log.num.partitions': options.seed % 4 === 0 ? '2' : '1',
-      'transaction.state.log.segment.bytes': '4096',
-      'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200',
-      'chronik.transaction.orphan.check.ms': '200',
-    },
-  }
+export const transactions: Feature = {
+  name: 'transactions',
+  bugs: TRANSACTION_BUGS,
+  releases: 'recent',
+  moments: ['end', 'end', 'end done', 'end done', 'produce', 'produce done', 'offsets', 'offsets done'],
+  counters: [
+    "transactions of Chronik's client",
+    ...[1, 2].flatMap((version) => [`commits of version ${version}`, `aborts of version ${version}`]),
+    'zombies',
+    'fenced producers',
+    'aborts by the coordinator',
+    'unknown outcomes',
+    'late markers',
+    'repeated markers',
+    'failovers between prepare and complete',
+    'compacted records',
+  ],
+  configs: ({ seed }) => ({
+    'transaction.state.log.num.partitions': seed % 4 === 0 ? '2' : '1',
+    'transaction.state.log.segment.bytes': '4096',
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200',
+    'chronik.transaction.orphan.check.ms': '200',
+  }),
+  create(world) {
+    world.instrument(...repeatMarkersLate(world), forbidOrphans(world))
+    return new TransactionWorkload(world)
+  },
 }
 
-export function runTransactionSeed(options: SeedOptions): Promise<SeedResult> {
-  return runWorkload(options, {
-    ...transactionNeeds(options),
-    counters: [
-      "transactions of Chronik's client",
-      ...[1, 2].flatMap((version) => [`commits of version ${version}`, `aborts of version ${version}`]),
-      ...['zombies', 'fenced producers', 'aborts by the coordinator', 'unknown outcomes'],
-      ...['late markers', 'repeated markers', 'failovers between prepare and complete', 'compacted records'],
-    ],
-    instrument: (world) => [...repeatMarkersLate(world), forbidOrphans(world)],
-    create: (world) => new TransactionWorkload(world),
-  })
-}
-
-export class TransactionWorkload implements Workload {
-  readonly topics: Workload['topics']
-  readonly #world: WorkloadWorld
+class TransactionWorkload implements FeatureRun {
+  readonly groups = [{ name: observing.GROUP, kind: 'consumer' }] as const
+  readonly topics: readonly FeatureTopic[]
+  readonly #world: World
   readonly #history = emptyHistory()
   readonly #processors: readonly Processor[]
   readonly #copies = [...INPUTS, OUTPUT].map((place) => new LogCopy(place))
@@ -54,7 +57,7 @@ export class TransactionWorkload implements Workload {
   readonly #imports: boolean
   #imported: Promise<void> | undefined
 
-  constructor(world: WorkloadWorld) {
+  constructor(world: World) {
     const chance = world.simulation.chance.split('workload')
     const tiered = () => (world.plan.tiering === undefined ? {} : tieredConfigs(chance))
     this.#world = world
@@ -62,7 +65,7 @@ export class TransactionWorkload implements Workload {
     this.#imports = chance.split('importer').chance(0.3)
     this.topics = [
       { name: 'events', partitions: INPUTS.length, configs: tiered() },
-      { name: OUTPUT.topic, partitions: 1, configs: tiered() },
+      { name: OUTPUT.topic, partitions: 1, configs: tiered(), hasSchema: true },
       { name: TABLE.topic, partitions: 1, configs: { 'cleanup.policy': 'compact' } },
     ]
     this.#processors = INPUTS.map((input) => {
@@ -79,31 +82,26 @@ export class TransactionWorkload implements Workload {
     if (this.#trims) void world.spawn('trimmer', (client) => this.#trim(client))
   }
 
-  async finish(): Promise<void> {
+  async recover(): Promise<void> {
     const world = this.#world
     const healedMs = world.nowMs
-    const idle = () => this.#processors.filter(({ lastCommitMs }) => lastCommitMs < healedMs)
-    const progressed = await world.stage(
-      world.until(() => idle().length === 0),
-      STAGE_MS_MAX,
-      () => {
-        const where = idle()
-          .map(({ transactionalId }) => transactionalId)
-          .join(', ')
-        return { name: 'no-progress', where, text: `no commit within ${STAGE_MS_MAX} ms` }
-      },
-    )
-    if (!progressed) return
-    world.phase = 'ending'
+    const idle = () => this.#processors.filter((one) => one.lastCommitMs < healedMs).map((one) => one.transactionalId)
+    const progressed = world.until(() => idle().length === 0)
+    const text = `no commit within ${STAGE_MS_MAX} ms`
+    await world.stage(progressed, () => ({ name: 'no-progress', where: idle().join(', '), text }))
+  }
+
+  async check(): Promise<void> {
+    const world = this.#world
     const stopped = world.until(() => this.#processors.every(({ isStopped }) => isStopped))
-    if (!(await world.stage(Promise.all([stopped, this.#imported]), STAGE_MS_MAX, stuck('the processors')))) return
-    if (world.plan.lastCut) for (const node of world.rig.nodes) node.powerCut(0)
+    if (!(await world.stage(Promise.all([stopped, this.#imported]), 'the processors'))) return
+    if (world.plan.lastCut) for (const node of world.cluster.nodes) node.powerCut(0)
     let where = ''
     const ended = world.spawn('auditor', (client) => this.#awaitEnds(client, (what) => (where = what)))
     const text = `a transaction is open ${STAGE_MS_MAX} ms after the last request`
-    if (!(await world.stage(ended, STAGE_MS_MAX, () => ({ name: 'hanging-transaction', where, text })))) return
+    if (!(await world.stage(ended, () => ({ name: 'hanging-transaction', where, text })))) return
     const read = world.spawn('auditor', (client) => this.#readEverything(client))
-    if (!(await world.stage(read, STAGE_MS_MAX, stuck('the last read')))) return
+    if (!(await world.stage(read, 'the last read'))) return
     for (const problem of checkTransactions(this.#history)) world.report(problem)
     this.#countCoverage()
   }

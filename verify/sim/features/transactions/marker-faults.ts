@@ -5,7 +5,7 @@ import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
 import { producerIdAt } from '../../../../src/records/batch-header.ts'
 import type { TransactionMarker } from '../../../../src/replicated-log/transaction-ports.ts'
 import { replace } from '../../world/replace.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 
 const LATE_SHARE = 0.1
 
@@ -13,7 +13,7 @@ const LATE_SHARE = 0.1
  * A marker whose RPC timed out is sent again, and the first copy may arrive at any later time. The simulated network rarely delays one
  * for long enough, so here a copy arrives just after a later batch of its producer. Returns what undoes this.
  */
-export function repeatMarkersLate(world: WorkloadWorld): (() => void)[] {
+export function repeatMarkersLate(world: World): (() => void)[] {
   const chance = world.simulation.chance.split('late markers')
   const received = new WeakMap<PartitionTransactions, Set<TransactionMarker>>()
   return [
@@ -35,7 +35,7 @@ export function repeatMarkersLate(world: WorkloadWorld): (() => void)[] {
 }
 
 /** Only a loss of data explains an orphan, and the orphan finder would hide any other cause from the checker. */
-export function forbidOrphans(world: WorkloadWorld): () => void {
+export function forbidOrphans(world: World): () => void {
   return replace(PartitionTransactions.prototype, 'abortOrphan', async (_self, original, [orphan]) => {
     const errorCode = await original(orphan)
     if (errorCode !== ErrorCode.NONE) return errorCode

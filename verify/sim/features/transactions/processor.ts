@@ -3,7 +3,7 @@
 
 import { type Client, nameOf, type Place } from '../../client/client.ts'
 import { TransactionalProducer } from '../../client/producer.ts'
-import type { WorkloadWorld } from '../../world/world.ts'
+import type { World } from '../../world/world.ts'
 import type { History, PlacedWrite, Transaction } from './history.ts'
 import { chaseOffset, GROUP, INPUTS, OUTPUT, readCommitted, readOffset, TABLE } from './observer.ts'
 
@@ -25,11 +25,11 @@ export class Processor {
   committedOffset = 0
   /** When the last confirmed commit began. */
   lastCommitMs = -1
-  readonly #world: WorkloadWorld
+  readonly #world: World
   readonly #running = new Set<number>()
   #latest = 0
 
-  constructor(world: WorkloadWorld, history: History, options: ProcessorOptions) {
+  constructor(world: World, history: History, options: ProcessorOptions) {
     this.#world = world
     this.history = history
     this.options = options

@@ -6,9 +6,7 @@ import { comparePositions } from '../../../../../src/base/position.ts'
 import type { ObservedGroup } from '../../../../../src/replication/observer.ts'
 import { StoreError } from '../../../../../src/storage/store.ts'
 import { checkKept, meaningOf } from '../clients/compacted-topic.ts'
-import type { Invariants } from '../../../invariants/raft.ts'
-import type { SimNode } from '../../../cluster/node.ts'
-import type { World } from '../workload.ts'
+import type { Workload } from '../workload.ts'
 
 /** Virtual time in which all replicas must have caught up once nobody writes any more. */
 const SETTLE_MS_MAX = 15_000
@@ -21,49 +19,40 @@ interface Replica {
   readonly group: ObservedGroup
 }
 
-export interface Replicas {
-  readonly world: World
-  readonly nodes: readonly SimNode[]
-  readonly invariants: Invariants
-}
-
 /** Waits until all replicas are alike, or reports those that are not. */
-export async function requireSettled(all: Replicas): Promise<void> {
-  const { simulation } = all.world
+export async function requireSettled(workload: Workload): Promise<void> {
+  const { simulation } = workload.world
   let nextMs = 0
   let unlike: string[] = []
   const until = (): boolean => {
     if (simulation.nowMs < nextMs) return false
     nextMs = simulation.nowMs + 20
-    unlike = [...restless(all)]
+    unlike = [...restless(workload)]
     return unlike.length === 0
   }
   const end = await simulation.run({ until, untilMs: simulation.nowMs + SETTLE_MS_MAX })
-  all.world.settled = true
+  workload.settled = true
   if (end === 'until') return
   for (const text of unlike) {
     const what = `${text}, ${SETTLE_MS_MAX} ms after the last client`
-    all.world.report({ name: 'not-settled', where: 'the cluster', text: what })
+    workload.world.report({ name: 'not-settled', where: 'the cluster', text: what })
   }
 }
 
 /** Whether all replicas are alike now. */
-export function isSettled(all: Replicas): boolean {
-  for (const _ of restless(all)) return false
+export function isSettled(workload: Workload): boolean {
+  for (const _ of restless(workload)) return false
   return true
 }
 
-function* restless({ nodes, invariants }: Replicas): Iterable<string> {
+function* restless({ world: { cluster, invariants } }: Workload): Iterable<string> {
+  const { nodes } = cluster
   for (const node of nodes) if (!node.isUp && !node.wiped) yield `node ${node.id} is not up`
   const wiped = new Set(nodes.filter((node) => node.wiped).map(({ id }) => id))
-  for (const { id, replicas } of groups({ nodes, invariants })) {
+  for (const { id, replicas } of invariants.replicas(cluster.isAlive)) {
     const text = unrest(replicas, wiped)
     if (text !== undefined) yield `${id}: ${text}`
   }
-}
-
-function groups({ nodes, invariants }: Pick<Replicas, 'nodes' | 'invariants'>) {
-  return invariants.replicas((id, start) => nodes[id - 1]?.runs(start) === true)
 }
 
 function unrest(replicas: readonly Replica[], wiped: ReadonlySet<number>): string | undefined {
@@ -84,40 +73,41 @@ function unrest(replicas: readonly Replica[], wiped: ReadonlySet<number>): strin
 }
 
 /** Reads each replica's log below the commit and reports those that differ. */
-export async function compareBytes({ world, nodes, invariants }: Replicas): Promise<void> {
-  for (const { id, replicas } of [...groups({ nodes, invariants })]) {
+export async function compareBytes(workload: Workload): Promise<void> {
+  const { cluster, invariants } = workload.world
+  for (const { id, replicas } of [...invariants.replicas(cluster.isAlive)]) {
     if (replicas.length < 2) continue
-    if (id === world.compactedLog) {
+    if (id === workload.compactedLog) {
       // Each replica compacts its own copy, when it likes.
       for (const { node, group } of replicas) {
-        const check = healed(world, () => checkKept(world, node, group))
-        await world.simulation.settle(check, { withinMs: READ_MS_MAX })
+        const check = healed(workload, () => checkKept(workload, node, group))
+        await workload.world.simulation.settle(check, { withinMs: READ_MS_MAX })
       }
       continue
     }
     const from = Math.max(...replicas.map(({ group }) => group.stored.localStart))
     const below = Math.min(...replicas.map(({ group }) => group.raft.commit.offset))
     const contentOf = (group: ObservedGroup): Promise<string> =>
-      world.internalLogs.has(id) ? meaningOf(world, group) : digest(group, from, below)
-    const read = Promise.all(replicas.map(({ group }) => healed(world, () => contentOf(group))))
-    const digests = await world.simulation.settle(read, { withinMs: READ_MS_MAX })
+      workload.internalLogs.has(id) ? meaningOf(workload, group) : digest(group, from, below)
+    const read = Promise.all(replicas.map(({ group }) => healed(workload, () => contentOf(group))))
+    const digests = await workload.world.simulation.settle(read, { withinMs: READ_MS_MAX })
     if (new Set(digests).size <= 1) continue
     const text = replicas.map(({ node }, i) => `node ${node}: ${digests[i]}`).join('; ')
     const where = `${id}, from ${from} to ${below}`
-    world.report({ name: 'replicas-differ', where, text })
+    workload.world.report({ name: 'replicas-differ', where, text })
   }
 }
 
 /** A replica that finds its bytes damaged has them healed by the others, in a while. */
-async function healed<T>(world: World, read: () => Promise<T>): Promise<T> {
-  const untilMs = world.simulation.nowMs + HEAL_MS_MAX
+async function healed<T>(workload: Workload, read: () => Promise<T>): Promise<T> {
+  const untilMs = workload.world.simulation.nowMs + HEAL_MS_MAX
   for (;;) {
     try {
       return await read()
     } catch (error) {
       const damaged = error instanceof StoreError && error.code === 'corrupt'
-      if (!damaged || world.simulation.nowMs > untilMs) throw error
-      await new Promise<void>((resolve) => world.simulation.after(100, resolve))
+      if (!damaged || workload.world.simulation.nowMs > untilMs) throw error
+      await new Promise<void>((resolve) => workload.world.simulation.after(100, resolve))
     }
   }
 }

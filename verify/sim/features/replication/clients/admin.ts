@@ -35,11 +35,11 @@ const OF_TIERS: typeof ACTIONS = [
 ]
 
 export async function runAdmin(client: Client): Promise<void> {
-  const { world, chance } = client
-  const actions = world.tiering === undefined ? ACTIONS : [...ACTIONS, ...OF_TIERS]
+  const { workload, chance } = client
+  const actions = workload.tiering === undefined ? ACTIONS : [...ACTIONS, ...OF_TIERS]
   const bag = actions.flatMap(([weight, action]) => Array<Action>(weight).fill(action))
-  while (world.phase !== 'over') {
-    const action = world.phase === 'working' ? chance.pick(bag) : askEnds
+  while (workload.phase !== 'over') {
+    const action = workload.phase === 'working' ? chance.pick(bag) : askEnds
     await action(client)
     await pause(client, chance.between(20, 250))
   }
@@ -51,16 +51,16 @@ export async function ask<T>(
   call: () => Promise<T>,
   body: (answer: T) => Body,
 ): Promise<T | undefined> {
-  const { world, name } = client
-  const begun = world.recorder.begin(name)
+  const { workload, name } = client
+  const begun = workload.recorder.begin(name)
   const { outcome, value } = await attempt(client, call)
-  world.recorder.end(begun, outcome === 'ok' && value !== undefined ? body(value) : undefined)
-  if (outcome === 'ok') world.progressed(client)
+  workload.recorder.end(begun, outcome === 'ok' && value !== undefined ? body(value) : undefined)
+  if (outcome === 'ok') workload.progressed(client)
   return value
 }
 
 async function askEnds(client: Client): Promise<void> {
-  const partition = client.chance.below(client.world.partitions)
+  const partition = client.chance.below(client.workload.partitions)
   await ask(
     client,
     () => findOffsets(client.cluster, [{ topic: TOPIC, partition, at: 'end' }]),
@@ -69,8 +69,8 @@ async function askEnds(client: Client): Promise<void> {
 }
 
 export async function askCommitted(client: Client): Promise<void> {
-  const { cluster, world } = client
-  const partitions = Array.from({ length: world.partitions }, (_, partition) => partition)
+  const { cluster, workload } = client
+  const partitions = Array.from({ length: workload.partitions }, (_, partition) => partition)
   const wanted = partitions.map((partition) => ({ topic: TOPIC, partition }))
   const coordinator = new Coordinator(cluster, GROUP)
   const call = () => fetchCommitted(coordinator, GROUP, wanted, cluster.requestTimeoutMs)
@@ -87,8 +87,8 @@ export async function askCommitted(client: Client): Promise<void> {
 
 /** From anywhere between the ends of a partition. */
 async function auditBytes(client: Client): Promise<void> {
-  const { cluster, chance, world } = client
-  const partition = chance.below(world.partitions)
+  const { cluster, chance, workload } = client
+  const partition = chance.below(workload.partitions)
   const place = { topic: TOPIC, partition }
   // A partition twice in one request is refused.
   const edge = async (at: 'beginning' | 'end') => {
@@ -113,34 +113,34 @@ export const existenceOf = (topic: string): string => `existence of ${topic}`
  * Every node answers from its own copy of the metadata, which may be cut off from the others'; in the end none is. To be asked
  * before the question: an answer from before may come after.
  */
-function mayLag({ world }: Client): boolean {
-  return world.plan.nodes > 1 && !world.settled
+function mayLag({ workload }: Client): boolean {
+  return workload.world.plan.nodes > 1 && !workload.settled
 }
 
 /** All topics; and of those in `names`, whether they are there. */
 export async function list(client: Client, names: readonly string[] = [TOPIC]): Promise<void> {
-  const { world, name } = client
+  const { workload, name } = client
   const stale = mayLag(client)
-  const begun = world.recorder.begin(name)
+  const begun = workload.recorder.begin(name)
   const { value: topics } = await attempt(client, () => listTopics(client.cluster))
   if (topics === undefined) {
-    world.recorder.end(begun, undefined)
+    workload.recorder.end(begun, undefined)
     return
   }
   const { process, invoked, invokedMs } = begun
   const also = { process, invoked, invokedMs }
-  world.recorder.end(begun, { kind: 'list', topics: topics.map(incarnationOf), stale })
+  workload.recorder.end(begun, { kind: 'list', topics: topics.map(incarnationOf), stale })
   for (const wanted of names) {
     const found = topics.find((topic) => topic.name === wanted)
     // Where nobody has heard of it yet.
     if (stale && found === undefined) continue
     const value = found === undefined ? 'absent' : 'there'
-    world.recorder.also(also, { kind: 'read', register: existenceOf(wanted), value, stale })
+    workload.recorder.also(also, { kind: 'read', register: existenceOf(wanted), value, stale })
     if (wanted !== TOPIC || found === undefined) continue
     const partitions = String(found.partitions.length)
-    world.recorder.also(also, { kind: 'read', register: `partitions of ${TOPIC}`, value: partitions, stale })
+    workload.recorder.also(also, { kind: 'read', register: `partitions of ${TOPIC}`, value: partitions, stale })
     const register = `id of ${TOPIC}`
-    world.recorder.also(also, { kind: 'read', register, value: found.topicId, stale })
+    workload.recorder.also(also, { kind: 'read', register, value: found.topicId, stale })
   }
 }
 
@@ -151,26 +151,26 @@ export async function write(
   value: string,
   call: () => Promise<unknown>,
 ): Promise<'ok' | 'fail' | 'indeterminate'> {
-  const { world, name } = client
+  const { workload, name } = client
   const common = { kind: 'write', register, value } as const
-  const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
+  const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const { outcome, retried } = await attempt(client, call)
-  world.recorder.end(begun, { ...common, retried, outcome })
-  if (outcome === 'ok') world.progressed(client)
+  workload.recorder.end(begun, { ...common, retried, outcome })
+  if (outcome === 'ok') workload.progressed(client)
   return outcome
 }
 
 async function grow(client: Client): Promise<void> {
-  const { world, cluster } = client
-  const count = world.partitions + 1
+  const { workload, cluster } = client
+  const count = workload.partitions + 1
   if (count > PARTITIONS_MAX) return
   const call = () => growTopic(cluster, TOPIC, count)
   const outcome = await write(client, `partitions of ${TOPIC}`, String(count), call)
-  if (outcome === 'ok') world.partitions = count
+  if (outcome === 'ok') workload.partitions = count
   if (outcome !== 'indeterminate') return
   const { value: topics } = await attempt(client, () => listTopics(cluster))
   const found = topics?.find(({ name }) => name === TOPIC)?.partitions.length ?? 0
-  world.partitions = Math.max(world.partitions, found)
+  workload.partitions = Math.max(workload.partitions, found)
 }
 
 /** None of the values is the default: a node that lags may still answer with that, before the same value was written. */
@@ -198,11 +198,11 @@ const TIERING: readonly (readonly [string, (chance: Prng) => Readonly<Record<str
 const KEEPS_ALL = { 'local.retention.ms': '-2', 'local.retention.bytes': '-2' }
 
 async function alterTiering(client: Client): Promise<void> {
-  const { chance, world, cluster, name } = client
+  const { chance, workload, cluster, name } = client
   const [value, configsOf] = chance.pick(TIERING)
   if (value === 'off') {
     if (!chance.chance(0.3)) return
-    world.recorder.note(name, { kind: 'expiring', topic: TOPIC })
+    workload.recorder.note(name, { kind: 'expiring', topic: TOPIC })
   }
   const configs = configsOf(chance)
   const call = () => alterConfig(cluster, { type: 'topic', name: TOPIC }, configs)
@@ -222,17 +222,17 @@ async function askConfig(client: Client): Promise<void> {
 }
 
 async function trim(client: Client): Promise<void> {
-  const { cluster, chance, world, name } = client
-  const place = { topic: TOPIC, partition: chance.below(world.partitions) }
+  const { cluster, chance, workload, name } = client
+  const place = { topic: TOPIC, partition: chance.below(workload.partitions) }
   const { value } = await attempt(client, () => findOffsets(cluster, [{ ...place, at: 'end' }]))
   const end = value?.[0]?.offset ?? 0
   if (end === 0) return
   const offset = chance.below(end + 1)
   const common = { kind: 'trim', ...place, offset } as const
-  const begun = world.recorder.begin(name, { ...common, outcome: 'indeterminate', logStart: -1 })
+  const begun = workload.recorder.begin(name, { ...common, outcome: 'indeterminate', logStart: -1 })
   const result = await attempt(client, () => deleteRecordsBefore(cluster, [{ ...place, offset }]))
   const logStart = result.value?.[0]?.logStart ?? -1
-  world.recorder.end(begun, { ...common, outcome: result.outcome, logStart })
+  workload.recorder.end(begun, { ...common, outcome: result.outcome, logStart })
 }
 
 async function takeIdentity(client: Client): Promise<void> {

@@ -11,7 +11,7 @@ import { recordsOf } from '../../../../../src/records/read.ts'
 import { StoreError } from '../../../../../src/storage/store.ts'
 import type { ProblemName } from '../../../world/problems.ts'
 import { makeProducer } from './producers.ts'
-import { attempt, pause, type Client, type World } from '../workload.ts'
+import { attempt, pause, type Client, type Workload } from '../workload.ts'
 
 export const COMPACTED = 'latest'
 const KEYS = 6
@@ -27,17 +27,17 @@ export interface Written {
 }
 
 export async function runKeeper(client: Client): Promise<void> {
-  const { world, chance } = client
+  const { workload, chance } = client
   if (!(await create(client))) return
   const producer = makeProducer(client, PLAN)
   const text = new TextEncoder()
-  for (let serial = 0; world.phase === 'working' || world.phase === 'healed'; serial++) {
+  for (let serial = 0; workload.phase === 'working' || workload.phase === 'healed'; serial++) {
     // Keys fall out of use: only what nobody writes again can come back.
     const key = `key ${Math.floor(serial / 20) + chance.below(KEYS)}`
     const value = chance.chance(0.4) ? null : `${client.name} ${serial} `.padEnd(VALUE_BYTES, '.')
     // Before it is sent: a client that crashes never hears of its deletion.
-    const inDoubt = world.mayBeDeleted.has(key)
-    if (value === null) world.mayBeDeleted.add(key)
+    const inDoubt = workload.mayBeDeleted.has(key)
+    if (value === null) workload.mayBeDeleted.add(key)
     try {
       const { offset } = await producer.send({
         topic: COMPACTED,
@@ -45,10 +45,10 @@ export async function runKeeper(client: Client): Promise<void> {
         key: text.encode(key),
         value: value === null ? null : text.encode(value),
       })
-      const before = world.kept.get(key)
-      if (before === undefined || before.offset < offset) world.kept.set(key, { offset, value })
-      if (!inDoubt) world.mayBeDeleted.delete(key)
-      world.progressed(client)
+      const before = workload.kept.get(key)
+      if (before === undefined || before.offset < offset) workload.kept.set(key, { offset, value })
+      if (!inDoubt) workload.mayBeDeleted.delete(key)
+      workload.progressed(client)
     } catch (error) {
       if (!(error instanceof ProduceError)) throw error
     }
@@ -58,20 +58,20 @@ export async function runKeeper(client: Client): Promise<void> {
 }
 
 async function create(client: Client): Promise<boolean> {
-  const { world, cluster, chance } = client
+  const { workload, cluster, chance } = client
   const configs = {
     'cleanup.policy': 'compact',
     'segment.bytes': '4096',
     'min.cleanable.dirty.ratio': '0.01',
     'delete.retention.ms': chance.pick(['0', '0', '500']),
   }
-  const replicationFactor = Math.min(3, world.plan.nodes)
-  while (world.phase !== 'over') {
+  const replicationFactor = Math.min(3, workload.world.plan.nodes)
+  while (workload.phase !== 'over') {
     await attempt(client, () => createTopic(cluster, { name: COMPACTED, partitions: 1, replicationFactor, configs }))
     const { value: topics } = await attempt(client, () => listTopics(cluster))
     const found = topics?.find(({ name }) => name === COMPACTED)
     if (found !== undefined) {
-      world.compactedLog = `${found.topicId}-0`
+      workload.compactedLog = `${found.topicId}-0`
       return true
     }
     await pause(client, 50)
@@ -80,14 +80,14 @@ async function create(client: Client): Promise<boolean> {
 }
 
 /** Reports what a replica of the compacted topic lacks, and what came back to it. */
-export async function checkKept(world: World, node: number, group: ObservedGroup): Promise<void> {
-  const newest = await newestOfWhole(world, group)
-  for (const [key, { offset, value }] of world.kept) {
+export async function checkKept(workload: Workload, node: number, group: ObservedGroup): Promise<void> {
+  const newest = await newestOfWhole(workload, group)
+  for (const [key, { offset, value }] of workload.kept) {
     const found = newest.get(key)
     const fail = (name: ProblemName, text: string): void =>
-      world.report({ name, where: `${COMPACTED} on node ${node}`, text: `${key}: ${text}` })
+      workload.world.report({ name, where: `${COMPACTED} on node ${node}`, text: `${key}: ${text}` })
     if (found === undefined) {
-      const gone = value === null || world.mayBeDeleted.has(key)
+      const gone = value === null || workload.mayBeDeleted.has(key)
       if (!gone) fail('newest-lost', `offset ${offset} is not there`)
     } else if (found.offset < offset) {
       const name = value === null ? 'deleted-key-back' : 'newest-lost'
@@ -102,17 +102,17 @@ export async function checkKept(world: World, node: number, group: ObservedGroup
  * The same text for replicas of one compacted log that mean the same: of each key the newest record, where it is not deleted. Each
  * replica drops older ones, and tombstones, when it likes.
  */
-export async function meaningOf(world: World, group: ObservedGroup): Promise<string> {
-  const newest = [...(await newestOfWhole(world, group))].filter(([, { value }]) => value !== null)
+export async function meaningOf(workload: Workload, group: ObservedGroup): Promise<string> {
+  const newest = [...(await newestOfWhole(workload, group))].filter(([, { value }]) => value !== null)
   const texts = newest.map(([key, { offset, value }]) => JSON.stringify([key, offset, value]))
   const crc = crc32c(new TextEncoder().encode(texts.toSorted().join('\n')))
   return `${texts.length} keys with CRC ${crc}`
 }
 
-async function newestOfWhole(world: World, group: ObservedGroup): Promise<Map<string, Written>> {
+async function newestOfWhole(workload: Workload, group: ObservedGroup): Promise<Map<string, Written>> {
   // Damage that was found in it may have had the log begin anew (law R5), also while it is read.
   const isWhole = (): boolean =>
-    !group.raft.suspect && group.raft.commit.offset >= world.invariants.committedOf(group.id)
+    !group.raft.suspect && group.raft.commit.offset >= workload.world.invariants.committedOf(group.id)
   const newest = await newestOf(group).catch((error: unknown) => {
     if (isWhole()) throw error
   })

@@ -16,57 +16,57 @@ export function readRecord(record: ConsumedRecord, incarnation = record.topic): 
 }
 
 export async function runReader(client: Client): Promise<void> {
-  const { world, chance, name } = client
+  const { workload, chance, name } = client
   const consumer = new Consumer(client.cluster, { ...FETCH, onOutOfRange: 'beginning', retryBackoffMs: 50 })
   let assigned = 0
-  while (world.phase !== 'over') {
-    const seek = world.phase === 'working' && chance.chance(0.02)
-    if (assigned !== world.partitions || seek) {
+  while (workload.phase !== 'over') {
+    const seek = workload.phase === 'working' && chance.chance(0.02)
+    if (assigned !== workload.partitions || seek) {
       assign(client, consumer, seek)
-      assigned = world.partitions
+      assigned = workload.partitions
     }
-    const begun = world.recorder.begin(name)
+    const begun = workload.recorder.begin(name)
     const records = await consumer.poll(POLL_MS)
     const read = records.map((record) => readRecord(record))
-    world.recorder.end(begun, read.length === 0 ? undefined : { kind: 'poll', records: read })
-    if (read.length > 0 || isAtEnd(client, consumer)) world.progressed(client)
-    if (world.phase === 'reading') notePlaces(client, client.role, consumer)
+    workload.recorder.end(begun, read.length === 0 ? undefined : { kind: 'poll', records: read })
+    if (read.length > 0 || isAtEnd(client, consumer)) workload.progressed(client)
+    if (workload.phase === 'reading') notePlaces(client, client.role, consumer)
     if (chance.chance(0.3)) await pause(client, chance.between(1, 100))
   }
   consumer.close()
 }
 
 /** Where whoever reads has got to, in the partitions that it has. */
-function notePlaces({ world }: Client, reader: string, consumer: Pick<Consumer, 'position'>): void {
-  for (let partition = 0; partition < world.partitions; partition++) {
+function notePlaces({ workload }: Client, reader: string, consumer: Pick<Consumer, 'position'>): void {
+  for (let partition = 0; partition < workload.partitions; partition++) {
     const at = consumer.position({ topic: TOPIC, partition })
-    if (at !== undefined) world.places.set(placeOf(reader, partition), at)
+    if (at !== undefined) workload.places.set(placeOf(reader, partition), at)
   }
 }
 
 /** Having read everything is progress too. */
-function isAtEnd({ world }: Client, consumer: Consumer): boolean {
-  return Array.from({ length: world.partitions }, (_, partition) => ({ topic: TOPIC, partition })).every(
+function isAtEnd({ workload }: Client, consumer: Consumer): boolean {
+  return Array.from({ length: workload.partitions }, (_, partition) => ({ topic: TOPIC, partition })).every(
     (partition) => consumer.position(partition) === consumer.highWatermark(partition),
   )
 }
 
 /** Goes on in the partitions that it has, unless it seeks; begins new ones at the start. */
-function assign({ world, chance, name }: Client, consumer: Consumer, seek: boolean): void {
-  const places = Array.from({ length: world.partitions }, (_, partition) => {
+function assign({ workload, chance, name }: Client, consumer: Consumer, seek: boolean): void {
+  const places = Array.from({ length: workload.partitions }, (_, partition) => {
     const at = consumer.position({ topic: TOPIC, partition }) ?? 0
     const offset = seek ? Math.max(0, at - chance.below(100)) : at
     return { topic: TOPIC, partition, offset }
   })
   const positions = places.map(({ topic, partition, offset }) => ({ topic, partition, from: offset }))
-  world.recorder.note(name, { kind: 'assign', positions })
+  workload.recorder.note(name, { kind: 'assign', positions })
   consumer.assign(places.map(({ topic, partition, offset }): Assigned => ({ topic, partition, from: { offset } })))
 }
 
 /** A member joins, works and commits, and at times leaves in good order and comes back. */
 export async function runMember(client: Client): Promise<void> {
-  const { world } = client
-  while (world.phase !== 'over') {
+  const { workload } = client
+  while (workload.phase !== 'over') {
     const consumer = new GroupConsumer(client.cluster, {
       groupId: GROUP,
       topics: [TOPIC],
@@ -77,7 +77,7 @@ export async function runMember(client: Client): Promise<void> {
       autoCommitMs: undefined,
       consumer: { ...FETCH, retryBackoffMs: 50 },
       // Partitions that were added last are to be read too.
-      ...(world.phase === 'reading' ? { metadataMs: 500 } : {}),
+      ...(workload.phase === 'reading' ? { metadataMs: 500 } : {}),
     })
     await membership(client, consumer)
     await leave(client, consumer)
@@ -85,24 +85,24 @@ export async function runMember(client: Client): Promise<void> {
 }
 
 async function membership(client: Client, consumer: GroupConsumer): Promise<void> {
-  const { world, chance, name } = client
+  const { workload, chance, name } = client
   const rounds = chance.between(20, 200)
-  const isLast = world.phase === 'reading'
-  const isOn = (): boolean => world.phase !== 'over' && (world.phase !== 'reading' || isLast)
+  const isLast = workload.phase === 'reading'
+  const isOn = (): boolean => workload.phase !== 'over' && (workload.phase !== 'reading' || isLast)
   for (let i = 0; i < rounds && isOn(); i++) {
-    const begun = world.recorder.begin(name)
+    const begun = workload.recorder.begin(name)
     let records: ConsumedRecord[]
     try {
       records = await consumer.poll(POLL_MS)
     } catch (error) {
-      world.recorder.end(begun, undefined)
+      workload.recorder.end(begun, undefined)
       if (!mayPass(error)) throw error
       await pause(client, 50)
       continue
     }
     const read = records.map((record) => readRecord(record))
     const body = { kind: 'poll', group: GROUP, records: read } as const
-    world.recorder.end(begun, read.length === 0 ? undefined : body)
+    workload.recorder.end(begun, read.length === 0 ? undefined : body)
     if (isLast) notePlaces(client, GROUP, consumer)
     if (chance.chance(0.4)) await commit(client, consumer)
     if (chance.chance(0.3)) await pause(client, chance.between(1, 100))
@@ -112,17 +112,17 @@ async function membership(client: Client, consumer: GroupConsumer): Promise<void
 
 /** A group's work is done when it has committed, or has nothing to commit although it is a member. */
 async function commit(client: Client, consumer: GroupConsumer): Promise<void> {
-  const { world, name } = client
+  const { workload, name } = client
   const positions = consumer.uncommitted()
   if (positions.length === 0) {
-    if (consumer.memberId !== '' && world.phase !== 'working') world.progressed(client)
+    if (consumer.memberId !== '' && workload.phase !== 'working') workload.progressed(client)
     return
   }
   const common = { kind: 'commit', group: GROUP, positions } as const
-  const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
+  const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const { outcome, retried } = await attempt(client, () => consumer.commit())
-  world.recorder.end(begun, { ...common, retried, outcome })
-  if (outcome === 'ok') world.progressed(client)
+  workload.recorder.end(begun, { ...common, retried, outcome })
+  if (outcome === 'ok') workload.progressed(client)
 }
 
 /** What the client could not commit is read again by whoever comes next. */

@@ -16,7 +16,7 @@ import { type Client, pause, TOPIC } from '../workload.ts'
 const ROUNDS_PER_SESSION = 30
 
 export async function runSessionWatcher(client: Client): Promise<void> {
-  while (client.world.phase !== 'over') {
+  while (client.workload.phase !== 'over') {
     try {
       await watchOneLeader(client)
     } catch (error) {
@@ -28,14 +28,14 @@ export async function runSessionWatcher(client: Client): Promise<void> {
 }
 
 async function watchOneLeader(client: Client): Promise<void> {
-  const { world, cluster, chance } = client
+  const { workload, cluster, chance } = client
   await cluster.refresh([TOPIC])
-  const node = cluster.leaderOf(TOPIC, chance.below(world.partitions))?.node
+  const node = cluster.leaderOf(TOPIC, chance.below(workload.partitions))?.node
   if (node === undefined) return
   const places = await logEndsAt(client, node.id)
   const session = new FetchSession(cluster, { node, lane: 'main' })
   const reported = new Map<number, FetchedPlace>()
-  for (let round = 0; round < ROUNDS_PER_SESSION && world.phase !== 'over'; round++) {
+  for (let round = 0; round < ROUNDS_PER_SESSION && workload.phase !== 'over'; round++) {
     // As Java's consumer does with a partition whose records it has buffered.
     const wanted = new Map([...places].filter((_, i) => i === 0 || chance.chance(0.9)))
     const seen = await fetchWithoutSession(client, node, [...wanted.values()])
@@ -55,9 +55,9 @@ async function watchOneLeader(client: Client): Promise<void> {
       if (last.highWatermark >= highWatermark && last.logStart >= logStartOffset) continue
       const actual = `${TOPIC}-${partitionIndex} has offsets ${logStartOffset} to ${highWatermark}`
       const text = `${actual}, but its session reported ${last.logStart} to ${last.highWatermark}`
-      return world.report({ name: 'stale-session', where: client.name, text })
+      return workload.world.report({ name: 'stale-session', where: client.name, text })
     }
-    world.progressed(client)
+    workload.progressed(client)
     if (chance.chance(0.5)) await pause(client, chance.between(1, 400))
   }
 }

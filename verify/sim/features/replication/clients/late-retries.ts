@@ -33,7 +33,7 @@ export async function runResender(client: Client): Promise<void> {
     const incarnation = await createWith(client, topic, {
       partitions: 1,
       segmentBytes: chance.pick(['8192', '65536']),
-      replicationFactor: Math.min(3, client.world.plan.nodes),
+      replicationFactor: Math.min(3, client.workload.world.plan.nodes),
     })
     const producerId = await identity(client)
     if (incarnation !== undefined && producerId !== undefined) {
@@ -43,8 +43,8 @@ export async function runResender(client: Client): Promise<void> {
   }
 }
 
-export function isOn({ world }: Client): boolean {
-  return world.phase === 'working' || world.phase === 'healed'
+export function isOn({ workload }: Client): boolean {
+  return workload.phase === 'working' || workload.phase === 'healed'
 }
 
 export async function identity(client: Client): Promise<number | undefined> {
@@ -78,10 +78,10 @@ export async function sendAndResend(
     readonly trimmed?: number
   },
 ): Promise<void> {
-  const { world, chance, name } = client
+  const { workload, chance, name } = client
   for (let sequence = 0; isOn(client); sequence++) {
     const token = `${incarnation}/${name}/${sequence}`
-    const { key, value, crc } = world.content.make(token, chance.between(10, valueBytesMax))
+    const { key, value, crc } = workload.content.make(token, chance.between(10, valueBytesMax))
     const bytes = buildBatch([{ key, value, timestampMs: client.env.clock.nowMs() }], {
       producer: { producerId, producerEpoch: 0, baseSequence: sequence },
     })
@@ -97,7 +97,7 @@ export async function sendAndResend(
 }
 
 async function sendFirst(client: Client, sent: Sent): Promise<number | undefined> {
-  const { world, name } = client
+  const { workload, name } = client
   const record: SentRecord = {
     topic: sent.incarnation,
     partition: PARTITION,
@@ -107,11 +107,11 @@ async function sendFirst(client: Client, sent: Sent): Promise<number | undefined
     offset: -1,
   }
   const common = { kind: 'produce', acks: 'all', idempotent: true, ordered: true } as const
-  const begun = world.recorder.begin(name, { ...common, records: [record] })
+  const begun = workload.recorder.begin(name, { ...common, records: [record] })
   const offset = await send(client, sent)
   if (offset === undefined) return undefined
-  world.recorder.end(begun, { ...common, records: [{ ...record, outcome: 'ok', offset }] })
-  world.progressed(client)
+  workload.recorder.end(begun, { ...common, records: [{ ...record, outcome: 'ok', offset }] })
+  workload.progressed(client)
   return offset
 }
 
@@ -119,18 +119,18 @@ async function resend(client: Client, sent: Sent, offset: number): Promise<void>
   const again = await send(client, sent)
   if (again === undefined || again === offset) return
   const text = `${sent.token} was acknowledged at ${offset}; sent once more, it was written again at ${again}`
-  client.world.report({ name: 'retry-written', where: sent.topic, text })
+  client.workload.world.report({ name: 'retry-written', where: sent.topic, text })
 }
 
 /** Where it is; undefined: not acknowledged in time. */
 async function send(client: Client, { topic, token, bytes }: Sent): Promise<number | undefined> {
-  const { cluster, world } = client
+  const { cluster, workload } = client
   try {
     return await retrying(cluster, { timeoutMs: TRY_MS_MAX }, () => sendOnce(client, topic, bytes))
   } catch (error) {
     if (error instanceof KafkaError && error.code === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
       const text = `${token} is out of order: ${error.message}`
-      world.report({ name: 'sequence-forgotten', where: topic, text })
+      workload.world.report({ name: 'sequence-forgotten', where: topic, text })
       return undefined
     }
     if (isTransient(error) || error instanceof KafkaError) return undefined
@@ -164,12 +164,12 @@ async function sendOnce({ cluster }: Client, topic: string, bytes: Uint8Array): 
 }
 
 async function trim(client: Client, { topic, incarnation }: Sent, offset: number): Promise<void> {
-  const { cluster, world, name } = client
+  const { cluster, workload, name } = client
   const place = { topic: incarnation, partition: PARTITION }
   const common = { kind: 'trim', ...place, offset } as const
-  const begun = world.recorder.begin(name, { ...common, outcome: 'indeterminate', logStart: -1 })
+  const begun = workload.recorder.begin(name, { ...common, outcome: 'indeterminate', logStart: -1 })
   const asked = [{ topic, partition: PARTITION, offset }]
   const result = await attempt(client, () => deleteRecordsBefore(cluster, asked))
   const logStart = result.value?.[0]?.logStart ?? -1
-  world.recorder.end(begun, { ...common, outcome: result.outcome, logStart })
+  workload.recorder.end(begun, { ...common, outcome: result.outcome, logStart })
 }

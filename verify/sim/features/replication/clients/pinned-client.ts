@@ -37,23 +37,23 @@ export async function runStayer(client: Client, node: number): Promise<void> {
 }
 
 async function work(client: Client, node: number, actions: readonly Action[]): Promise<void> {
-  const { world, chance, cluster } = client
+  const { workload, chance, cluster } = client
   const lane = cluster.openLane()
   const address = { host: nodeHost(node), port: NODE_PORT }
-  const pauseMsMax = world.plan.mode === 'short' ? 120 : 350
-  while (world.phase === 'working' || world.phase === 'healed') {
+  const pauseMsMax = workload.world.plan.mode === 'short' ? 120 : 350
+  while (workload.phase === 'working' || workload.phase === 'healed') {
     await chance.pick(actions)(client, () => cluster.connectionTo(address, lane))
     // Whatever came of it: the node may lead nothing, or be gone for good.
-    world.progressed(client)
+    workload.progressed(client)
     await pause(client, chance.between(20, pauseMsMax))
   }
 }
 
 /** The latest offset of every partition, of those that the node leads. */
 async function askEnds(client: Client, connect: Connect): Promise<void> {
-  const { world, name } = client
-  const partitions = Array.from({ length: world.partitions }, (_, partition) => partition)
-  const begun = partitions.map(() => world.recorder.begin(name))
+  const { workload, name } = client
+  const partitions = Array.from({ length: workload.partitions }, (_, partition) => partition)
+  const begun = partitions.map(() => workload.recorder.begin(name))
   const { value } = await attemptOnce(client, async () => {
     const asked = partitions.map((partitionIndex) => ({ partitionIndex, timestamp: LATEST }))
     const topics = [{ name: TOPIC, partitions: asked }]
@@ -65,13 +65,13 @@ async function askEnds(client: Client, connect: Connect): Promise<void> {
     const found = value?.find(({ partitionIndex }) => partitionIndex === partition)
     const at = { kind: 'end', topic: TOPIC, partition } as const
     const told = found?.errorCode === ErrorCode.NONE
-    world.recorder.end(one, told ? { ...at, highWatermark: found.offset } : undefined)
+    workload.recorder.end(one, told ? { ...at, highWatermark: found.offset } : undefined)
   })
 }
 
 async function askOffset(client: Client, connect: Connect): Promise<void> {
-  const { world, name } = client
-  const begun = world.recorder.begin(name)
+  const { workload, name } = client
+  const begun = workload.recorder.begin(name)
   const { outcome, value } = await attemptOnce(client, async () => {
     const wanted = { groupId: GROUP, topics: [{ name: TOPIC, partitionIndexes: [0] }] }
     const answer = await (
@@ -86,15 +86,15 @@ async function askOffset(client: Client, connect: Connect): Promise<void> {
     return String(found?.committedOffset ?? -1)
   })
   const told = outcome === 'ok' && value !== undefined
-  world.recorder.end(begun, told ? { kind: 'read', register: REGISTER, value } : undefined)
+  workload.recorder.end(begun, told ? { kind: 'read', register: REGISTER, value } : undefined)
 }
 
 async function writeOffset(client: Client, connect: Connect): Promise<void> {
-  const { world, name } = client
-  const committedOffset = ++world.lastStayed
+  const { workload, name } = client
+  const committedOffset = ++workload.lastStayed
   const common = { kind: 'write', register: REGISTER, value: String(committedOffset) } as const
   const body = { ...common, retried: false }
-  const begun = world.recorder.begin(name, { ...body, outcome: 'indeterminate' })
+  const begun = workload.recorder.begin(name, { ...body, outcome: 'indeterminate' })
   const { outcome } = await attemptOnce(client, async () => {
     const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: '' }]
     const answer = await (
@@ -109,14 +109,14 @@ async function writeOffset(client: Client, connect: Connect): Promise<void> {
   })
   // As in Kafka, no error says of a commit that it may be done: one that was taken and not finished is answered as one of which
   // nothing was taken, by a coordinator that says that it is none.
-  world.recorder.end(begun, { ...body, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
+  workload.recorder.end(begun, { ...body, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
 }
 
 async function writeRecord(client: Client, connect: Connect): Promise<void> {
-  const { world, name, chance } = client
-  const index = chance.below(world.partitions)
-  const token = `${name}/${++world.lastStayed}`
-  const { key, value, crc } = world.content.make(token, chance.between(10, 300))
+  const { workload, name, chance } = client
+  const index = chance.below(workload.partitions)
+  const token = `${name}/${++workload.lastStayed}`
+  const { key, value, crc } = workload.content.make(token, chance.between(10, 300))
   const body = (outcome: Produce['records'][number]['outcome'], offset: number): Body => ({
     kind: 'produce',
     acks: 'all',
@@ -124,7 +124,7 @@ async function writeRecord(client: Client, connect: Connect): Promise<void> {
     ordered: false,
     records: [{ topic: TOPIC, partition: index, value: token, crc, outcome, offset }],
   })
-  const begun: Begun = world.recorder.begin(name, body('indeterminate', -1))
+  const begun: Begun = workload.recorder.begin(name, body('indeterminate', -1))
   const { outcome, value: offset } = await attemptOnce(client, async () => {
     const records = buildBatch([{ key, value, timestampMs: client.env.clock.nowMs() }])
     const topicData = [{ name: TOPIC, partitionData: [{ index, records }] }]
@@ -134,5 +134,5 @@ async function writeRecord(client: Client, connect: Connect): Promise<void> {
     throwIfError(found?.errorCode ?? 0, 'a record')
     return found?.baseOffset ?? -1
   })
-  world.recorder.end(begun, body(outcome, offset ?? -1))
+  workload.recorder.end(begun, body(outcome, offset ?? -1))
 }

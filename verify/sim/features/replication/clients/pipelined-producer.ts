@@ -117,7 +117,7 @@ export class PipeliningProducer {
   }
 
   #settle(pipeline: Pipeline, batch: ProduceBatch, outcome: SendOutcome): void {
-    const { env, world, name } = this.#client
+    const { env, workload, name } = this.#client
     const { retryBackoffMs } = this.#options
     const againMs = env.clock.monotonicMs() + retryBackoffMs * (0.8 + 0.4 * env.random.float())
     switch (outcome.kind) {
@@ -132,7 +132,7 @@ export class PipeliningProducer {
         break
       case 'sequence':
         if (!pipeline.misplaced(batch, againMs)) break
-        world.report({ name: 'out-of-order', where: name, text: outcome.message })
+        workload.world.report({ name: 'out-of-order', where: name, text: outcome.message })
         break
       case 'fail':
         batch.uncertain ||= outcome.uncertain

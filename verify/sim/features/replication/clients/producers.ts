@@ -46,7 +46,7 @@ function optionsOf(plan: Settings): ProducerOptions {
 
 export async function runProducer(client: Client, plan: ProducerPlan): Promise<void> {
   // Version 0.1.0 takes, or calls out of order, what follows a batch that it refused.
-  const isCareful = plan.manner === 'chronik' || client.world.plan.release === FIRST_RELEASE
+  const isCareful = plan.manner === 'chronik' || client.workload.world.plan.release === FIRST_RELEASE
   const producer = isCareful ? makeProducer(client, plan) : new PipeliningProducer(client, optionsOf(plan), plan.manner)
   const lane = isCareful ? plan : { ...plan, pauseMs: plan.pauseMs * BURST_FACTOR }
   const counts = isCareful ? COUNTS : BURSTS
@@ -62,21 +62,21 @@ async function runLane(
   plan: ProducerPlan,
   { counter, counts }: { readonly counter: { next: number }; readonly counts: readonly number[] },
 ): Promise<void> {
-  const { world, chance } = client
-  while (world.phase === 'working' || world.phase === 'healed') {
-    const partitions = chance.chance(0.8) ? [chance.below(world.partitions)] : undefined
+  const { workload, chance } = client
+  while (workload.phase === 'working' || workload.phase === 'healed') {
+    const partitions = chance.chance(0.8) ? [chance.below(workload.partitions)] : undefined
     const count = chance.pick(counts)
     const places = Array.from({ length: count }, () => ({
       topic: TOPIC,
       incarnation: TOPIC,
-      partition: partitions?.[0] ?? chance.below(world.partitions),
+      partition: partitions?.[0] ?? chance.below(workload.partitions),
       token: `${client.name}/${counter.next++}`,
       bytes: chance.chance(plan.largeShare)
         ? chance.between(70_000, LARGE_BYTES_MAX)
         : chance.between(10, SMALL_BYTES_MAX),
     }))
     const outcomes = await produce(client, producer, plan, places)
-    if (outcomes.includes('ok')) world.progressed(client)
+    if (outcomes.includes('ok')) workload.progressed(client)
     await pause(client, plan.pauseMs * plan.lanes * (0.3 + 1.4 * chance.float()))
   }
 }
@@ -92,7 +92,7 @@ export interface NewRecord {
 
 /** One operation: sends all of them, waits for all of them, and writes down what became of each. */
 export async function produce(
-  { name, world }: Client,
+  { name, workload }: Client,
   producer: Pick<Producer, 'send'>,
   plan: Pick<ProducerPlan, 'acks' | 'idempotent'>,
   records: readonly NewRecord[],
@@ -100,7 +100,7 @@ export async function produce(
   const { acks, idempotent } = plan
   const sending: ProducerRecord[] = []
   const unsure = records.map(({ topic, incarnation, partition, token, bytes }): SentRecord => {
-    const { key, value, crc } = world.content.make(token, bytes)
+    const { key, value, crc } = workload.content.make(token, bytes)
     sending.push({ topic, partition, key, value })
     return { topic: incarnation, partition, value: token, crc, outcome: 'indeterminate', offset: -1 }
   })
@@ -111,7 +111,7 @@ export async function produce(
     ordered: idempotent,
     records: sent,
   })
-  const begun = world.recorder.begin(name, body(unsure))
+  const begun = workload.recorder.begin(name, body(unsure))
   const results = await Promise.allSettled(sending.map((record) => producer.send(record)))
   const sent = results.map((result, i): SentRecord => {
     const record = unsure[i]
@@ -124,6 +124,6 @@ export async function produce(
     if (!(error instanceof ProduceError)) throw error
     return { ...record, outcome: error.outcome === 'refused' ? 'fail' : 'indeterminate' }
   })
-  world.recorder.end(begun, body(sent))
+  workload.recorder.end(begun, body(sent))
   return acks === 0 ? sent.map(() => 'ok') : sent.map(({ outcome }) => outcome)
 }

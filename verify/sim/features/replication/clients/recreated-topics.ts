@@ -16,9 +16,9 @@ import { attempt, pause, type Client } from '../workload.ts'
 const PLAN = { acks: 'all', idempotent: true, codec: 'none', lingerMs: 0 } as const
 
 export async function runChurner(client: Client): Promise<void> {
-  const { world, chance } = client
+  const { workload, chance } = client
   const producer = makeProducer(client, PLAN)
-  for (let serial = 0; world.phase !== 'over'; serial++) {
+  for (let serial = 0; workload.phase !== 'over'; serial++) {
     const topic = `${client.name}-topic-${serial}`
     for (let rounds = chance.between(1, 4); rounds > 0 && isOn(client); rounds--) {
       if (!(await live(client, producer, topic))) break
@@ -28,16 +28,16 @@ export async function runChurner(client: Client): Promise<void> {
   }
 }
 
-function isOn({ world }: Client): boolean {
-  return world.phase === 'working' || world.phase === 'healed'
+function isOn({ workload }: Client): boolean {
+  return workload.phase === 'working' || workload.phase === 'healed'
 }
 
 /** One incarnation, from its creation to its deletion; false once something is unsure. */
 async function live(client: Client, producer: Producer, topic: string): Promise<boolean> {
-  const { chance, world, name } = client
+  const { chance, workload, name } = client
   const incarnation = await create(client, topic)
   if (incarnation === undefined) return false
-  const startedMs = world.simulation.nowMs
+  const startedMs = workload.world.simulation.nowMs
   const committed = await commitFor(client, topic, incarnation)
   for (let i = chance.below(5); i > 0; i--) {
     const token = `${incarnation}/${name}/${startedMs.toFixed(3)}/${i}`
@@ -61,14 +61,14 @@ async function live(client: Client, producer: Producer, topic: string): Promise<
 
 /** The incarnation's name; undefined when it is not certain that there is one. */
 async function create(client: Client, topic: string): Promise<string | undefined> {
-  const { world, chance } = client
-  const { nodes, victim, lastLoss } = world.plan
+  const { workload, chance } = client
+  const { nodes, victim, lastLoss } = workload.world.plan
   const least = victim === undefined && !lastLoss ? 1 : 3
   return createWith(client, topic, {
     partitions: 2,
     segmentBytes: chance.pick(['8192', '65536']),
     replicationFactor: nodes === 1 ? 1 : chance.pick([least, 3, 3, Math.min(nodes, 5)]),
-    configs: world.tiering !== undefined && chance.chance(0.5) ? tieredConfigs(chance) : {},
+    configs: workload.tiering !== undefined && chance.chance(0.5) ? tieredConfigs(chance) : {},
   })
 }
 
@@ -82,28 +82,28 @@ export async function createWith(
     readonly configs?: Readonly<Record<string, string>>
   },
 ): Promise<string | undefined> {
-  const { world, name, cluster } = client
+  const { workload, name, cluster } = client
   const { partitions, segmentBytes, replicationFactor } = options
   const common = { kind: 'write', register: existenceOf(topic), value: 'there' } as const
-  const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
+  const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const configs = { 'segment.bytes': segmentBytes, 'retention.ms': '-1', ...options.configs }
   const { outcome, retried, value } = await attempt(client, () =>
     createTopic(cluster, { name: topic, partitions, replicationFactor, configs }),
   )
-  world.recorder.end(begun, { ...common, retried, outcome })
-  if (outcome === 'ok') world.progressed(client)
+  workload.recorder.end(begun, { ...common, retried, outcome })
+  if (outcome === 'ok') workload.progressed(client)
   return outcome === 'ok' && !retried && value !== undefined ? incarnationOf(value) : undefined
 }
 
 export async function removeTopic(client: Client, topic: string, incarnation: string): Promise<boolean> {
-  const { world, name, cluster } = client
+  const { workload, name, cluster } = client
   const common = { kind: 'write', register: existenceOf(topic), value: 'absent' } as const
-  const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
+  const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const gone = { kind: 'delete', topic: incarnation } as const
-  const alsoGone = world.recorder.begin(name, { ...gone, outcome: 'indeterminate' })
+  const alsoGone = workload.recorder.begin(name, { ...gone, outcome: 'indeterminate' })
   const { outcome, retried } = await attempt(client, () => deleteTopic(cluster, topic))
-  world.recorder.end(alsoGone, { ...gone, outcome })
-  world.recorder.end(begun, { ...common, retried, outcome })
+  workload.recorder.end(alsoGone, { ...gone, outcome })
+  workload.recorder.end(begun, { ...common, retried, outcome })
   if (outcome === 'ok') await list(client, [topic])
   return outcome === 'ok' && !retried
 }
@@ -137,10 +137,10 @@ async function readAll(client: Client, topic: string, incarnation: string): Prom
 const GROUP = 'churned'
 
 async function commitFor(client: Client, topic: string, incarnation: string): Promise<boolean> {
-  const { world, name, cluster } = client
+  const { workload, name, cluster } = client
   const offset = client.chance.below(1_000_000)
   const common = { kind: 'write', register: `offset in ${incarnation}`, value: String(offset) } as const
-  const begun = world.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
+  const begun = workload.recorder.begin(name, { ...common, retried: true, outcome: 'indeterminate' })
   const { outcome, retried } = await attempt(client, () =>
     commitOffsets(
       new Coordinator(cluster, GROUP),
@@ -150,7 +150,7 @@ async function commitFor(client: Client, topic: string, incarnation: string): Pr
       cluster.requestTimeoutMs,
     ),
   )
-  world.recorder.end(begun, { ...common, retried, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
+  workload.recorder.end(begun, { ...common, retried, outcome: outcome === 'ok' ? 'ok' : 'indeterminate' })
   return outcome === 'ok' && !retried
 }
 

@@ -16,14 +16,14 @@ interface Place {
 }
 
 export async function runAger(client: Client): Promise<void> {
-  const { chance, world } = client
+  const { chance, workload } = client
   for (let serial = 0; isOn(client); serial++) {
     const topic = `${client.name}-topic-${serial}`
     const expires = chance.chance(0.3)
     const incarnation = await createWith(client, topic, {
       partitions: 1,
       segmentBytes: '4096',
-      replicationFactor: Math.min(3, world.plan.nodes),
+      replicationFactor: Math.min(3, workload.world.plan.nodes),
       configs: {
         ...tieredConfigs(chance),
         ...(expires ? chance.pick([{ 'retention.bytes': '20000' }, { 'retention.ms': '700' }]) : {}),
@@ -31,7 +31,7 @@ export async function runAger(client: Client): Promise<void> {
     })
     const producerId = await identity(client)
     if (incarnation !== undefined && producerId !== undefined) {
-      if (expires) world.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
+      if (expires) workload.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
       const place = { topic, incarnation }
       const resending = { over: false }
       const others = Promise.all([fill(client, place, resending), endTiering(client, place, resending)])
@@ -65,11 +65,11 @@ async function endTiering(
   { topic, incarnation }: Place,
   until: { readonly over: boolean },
 ): Promise<void> {
-  const { chance, cluster, world } = client
+  const { chance, cluster, workload } = client
   if (!chance.chance(0.3)) return
   await pause(client, chance.between(200, 3_000))
   if (!isOn(client) || until.over) return
-  world.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
+  workload.recorder.note(client.name, { kind: 'expiring', topic: incarnation })
   const configs = { 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' }
   await attempt(client, () => alterConfig(cluster, { type: 'topic', name: topic }, configs))
 }

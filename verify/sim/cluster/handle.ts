@@ -1,0 +1,20 @@
+// What a feature may do with any cluster, whether it is the main one or one of its own.
+
+import type { Cluster } from '../../../src/client/cluster.ts'
+import type { Env } from '../../../src/env/env.ts'
+import type { SimHost } from '../../../src/env/sim/sim-host.ts'
+import type { RunningNode } from './builds.ts'
+
+export interface ClusterHandle {
+  /** The nodes in service. */
+  readonly ids: readonly number[]
+  /** The nodes that have started and serve. */
+  readonly up: readonly number[]
+  readonly isServing: boolean
+  host(id: number): SimHost
+  /** The node must be up. */
+  node(id: number): RunningNode
+  client(env: Env, options: { readonly requestTimeoutMs: number }): Cluster
+  /** The node is restarted after `downMs`. */
+  crash(id: number, how: 'kill' | 'cut', downMs: number): void
+}

@@ -1,0 +1,77 @@
+// A cluster that belongs to one feature, such as the destination of a link. The Raft invariants do not watch it, because a feature may
+// wipe, clone or roll back its disks.
+
+import type { Cluster } from '../../../src/client/cluster.ts'
+import type { Env } from '../../../src/env/env.ts'
+import type { SimHost } from '../../../src/env/sim/sim-host.ts'
+import { SimCluster, type SimClusterOptions } from '../../../src/server/testing/sim-cluster.ts'
+import { textOf } from '../world/problems.ts'
+import type { World } from '../world/world.ts'
+import type { RunningNode } from './builds.ts'
+import type { ClusterHandle } from './handle.ts'
+
+export const SUPERVISE_MS = 100
+
+export interface SideClusterOptions extends Pick<SimClusterOptions, 'hostPrefix' | 'nodes' | 'config' | 'bounds'> {
+  /** Its nodes may refuse to start, or exit. */
+  readonly mayRefuse?: boolean
+}
+
+export class SideCluster implements ClusterHandle {
+  readonly ids: readonly number[]
+  readonly #world: World
+  readonly #nodes: SimCluster
+  readonly #mayRefuse: boolean
+  readonly #restartAtMs = new Map<number, number>()
+
+  constructor(world: World, { mayRefuse = false, ...options }: SideClusterOptions) {
+    this.#world = world
+    this.#nodes = SimCluster.off({ ...options, simulation: world.simulation })
+    this.#mayRefuse = mayRefuse
+    this.ids = this.#nodes.ids
+    if (world.cluster.tiers !== undefined) world.cluster.tiers.isShared = true
+  }
+
+  get up(): readonly number[] {
+    return this.#nodes.up
+  }
+
+  get isServing(): boolean {
+    return this.up.length === this.ids.length
+  }
+
+  host(id: number): SimHost {
+    return this.#nodes.host(id)
+  }
+
+  node(id: number): RunningNode {
+    return this.#nodes.node(id)
+  }
+
+  client(env: Env, options: { readonly requestTimeoutMs: number }): Cluster {
+    return this.#nodes.client(env, options)
+  }
+
+  crash(id: number, how: 'kill' | 'cut', downMs: number): void {
+    if (how === 'cut') this.host(id).powerCut()
+    this.#nodes.kill(id)
+    this.#restartAtMs.set(id, this.#world.nowMs + downMs)
+  }
+
+  /** Starts each node that is not running and is due. Its owner calls this every `SUPERVISE_MS`. */
+  supervise(): void {
+    for (const id of this.ids) {
+      const host = this.host(id)
+      for (const text of host.fatals.splice(0)) this.#failed(id, `it exited: ${text}`)
+      if (host.alive || this.#world.nowMs < (this.#restartAtMs.get(id) ?? 0)) continue
+      this.#world.starts += 1
+      this.#nodes.kill(id)
+      this.#nodes.begin(id).catch((error: unknown) => this.#failed(id, `start failed: ${textOf(error)}`))
+    }
+  }
+
+  #failed(id: number, text: string): void {
+    this.crash(id, 'kill', 1_000)
+    if (!this.#mayRefuse) this.#world.report({ name: 'node-failed', where: this.host(id).name, text })
+  }
+}

@@ -1,0 +1,32 @@
+// The planted bugs of replication, storage and the protocol.
+
+import type { Bug } from '../../../world/bug.ts'
+import { BATCHING_BUGS } from './batching.ts'
+import { CONSENSUS_BUGS } from './consensus.ts'
+import { DAMAGE_BUGS } from './damage.ts'
+import { DISK_BUGS } from './disk.ts'
+import { NAME_BUGS } from './dns.ts'
+import { FETCH_BUGS } from './fetch.ts'
+import { IDENTITY_BUGS } from './identity.ts'
+import { INSTALL_BUGS } from './installs.ts'
+import { LEVEL_BUGS } from './levels.ts'
+import { MEMORY_BUGS } from './memory.ts'
+import { SEQUENCE_BUGS } from './sequences.ts'
+import { STOPPING_BUGS } from './shutdown.ts'
+import { WIRE_BUGS } from './wire.ts'
+
+export const REPLICATION_BUGS: readonly Bug[] = [
+  ...DISK_BUGS,
+  ...WIRE_BUGS,
+  ...CONSENSUS_BUGS,
+  ...BATCHING_BUGS,
+  ...IDENTITY_BUGS,
+  ...INSTALL_BUGS,
+  ...DAMAGE_BUGS,
+  ...LEVEL_BUGS,
+  ...SEQUENCE_BUGS,
+  ...FETCH_BUGS,
+  ...STOPPING_BUGS,
+  ...NAME_BUGS,
+  ...MEMORY_BUGS,
+]

@@ -1,0 +1,109 @@
+// Replication, storage and the protocol: clients of every kind record a history, which is checked against a final read. The replicas are
+// then compared byte for byte.
+
+import { checkHistory } from '../../../../src/chaos/history/check.ts'
+import { createTopic } from '../../../../src/client/admin/topics.ts'
+import { tieredConfigs } from '../../cluster/bucket.ts'
+import { requireLatestLevel } from '../../faults/upgrades.ts'
+import type { Feature } from '../../world/feature.ts'
+import { REPLICATION_BUGS } from './bugs/all.ts'
+import { compareBytes, requireSettled } from './checks/convergence.ts'
+import { endClients, readEverything, requireProgress } from './checks/final-read.ts'
+import { existenceOf, runAdmin, write } from './clients/admin.ts'
+import { runKeeper } from './clients/compacted-topic.ts'
+import { runMember, runReader } from './clients/consumers.ts'
+import { runSessionWatcher } from './clients/fetch-session.ts'
+import { runResender } from './clients/late-retries.ts'
+import { runStayer } from './clients/pinned-client.ts'
+import { runProducer } from './clients/producers.ts'
+import { runChurner } from './clients/recreated-topics.ts'
+import { runAger } from './clients/tiered-topics.ts'
+import { loseTwoDisks } from './disk-loss.ts'
+import { type Client, pause, TOPIC, Workload } from './workload.ts'
+
+/** A node that stops writes everything back, and some disks take a hundred times as long to sync. */
+const STOP_MS_MAX = 60_000
+
+export const replication: Feature = {
+  name: 'replication',
+  bugs: REPLICATION_BUGS,
+  releases: 'all',
+  create(world) {
+    const workload = new Workload(world)
+    return {
+      runsToEnd: true,
+      setUp: () =>
+        new Promise<void>((resolve) => workload.spawn('setup', (client) => createMainTopic(client).then(resolve))),
+      start: () => spawnClients(workload),
+      recover: () => requireProgress(workload),
+      async check() {
+        await endClients(workload)
+        if (world.plan.nodes > 1) await requireSettled(workload)
+        if (world.plan.builds !== undefined) await requireLatestLevel(world)
+      },
+      audit: () => audit(workload).finally(() => judgeHistory(workload)),
+    }
+  },
+}
+
+async function createMainTopic(client: Client): Promise<void> {
+  const { workload, cluster, name } = client
+  const { partitions, nodes } = workload.world.plan
+  const replicationFactor = Math.min(3, nodes)
+  const tiered = workload.tiering?.lasts === true ? tieredConfigs(client.chance) : {}
+  const configs = { 'retention.ms': '-1', 'retention.bytes': '-1', ...tiered }
+  let topicId = ''
+  const call = async () => {
+    topicId = (await createTopic(cluster, { name: TOPIC, partitions, replicationFactor, configs })).topicId
+    workload.served.topic(TOPIC, topicId)
+  }
+  while ((await write(client, existenceOf(TOPIC), 'there', call)) !== 'ok') await pause(client, 50)
+  const common = { kind: 'write', retried: false, outcome: 'ok' } as const
+  workload.recorder.note(name, { ...common, register: `partitions of ${TOPIC}`, value: String(partitions) })
+  workload.recorder.note(name, { ...common, register: `id of ${TOPIC}`, value: topicId })
+  workload.partitions = partitions
+}
+
+function spawnClients(workload: Workload): void {
+  const { plan } = workload.world
+  plan.producers.forEach((producer, i) => {
+    workload.spawn(`producer-${i + 1}`, (client) => runProducer(client, producer))
+  })
+  for (let i = 1; i <= plan.readers; i++) workload.spawn(`reader-${i}`, runReader)
+  for (let i = 1; i <= plan.members; i++) workload.spawn(`member-${i}`, runMember)
+  workload.spawn('admin', runAdmin)
+  workload.spawn('churner', runChurner)
+  workload.spawn('resender', runResender)
+  workload.spawn('keeper', runKeeper)
+  workload.spawn('session-watcher', runSessionWatcher)
+  if (workload.tiering !== undefined) workload.spawn('ager', runAger)
+  for (let id = 1; plan.nodes > 1 && id <= plan.nodes; id++) {
+    workload.spawn(`stayer-${id}`, (client) => runStayer(client, id))
+  }
+}
+
+/** Only what is durable may count, so most seeds restart every node before the final read. */
+async function audit(workload: Workload): Promise<void> {
+  const { simulation, plan, cluster } = workload.world
+  if (plan.lastLoss) await loseTwoDisks(workload)
+  else if (plan.lastCut) for (const node of cluster.nodes) node.powerCut()
+  else if (plan.lastStop) {
+    await simulation.settle(Promise.all(cluster.nodes.map((node) => node.stop())), { withinMs: STOP_MS_MAX })
+  }
+  await readEverything(workload)
+  if (plan.nodes === 1) return
+  await requireSettled(workload)
+  await compareBytes(workload)
+}
+
+function judgeHistory({ world, recorder }: Workload): void {
+  const history = recorder.history()
+  // Two runs that differ in what a client saw must have different traces.
+  world.simulation.trace(JSON.stringify(history))
+  world.operations += history.length
+  for (const operation of history) {
+    if (operation.kind !== 'produce') continue
+    world.acknowledged += operation.records.filter(({ outcome }) => outcome === 'ok').length
+  }
+  for (const anomaly of checkHistory(history)) world.report(anomaly)
+}

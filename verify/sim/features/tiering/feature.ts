@@ -1,0 +1,62 @@
+// Tiered storage in the main cluster, if its plan has a bucket: the other features then tier their topics. No replica may delete what the
+// bucket lacks, and no orphaned object may stay.
+
+import { planStoreFaults } from '../../faults/store-faults.ts'
+import type { TierWatch } from '../../invariants/tiered-storage.ts'
+import type { Feature } from '../../world/feature.ts'
+import type { World } from '../../world/world.ts'
+import { TIER_BUGS } from './bugs.ts'
+
+const CHECK_MS = 250
+/** Once nobody writes, an orphaned object must be deleted within this time. */
+const ORPHAN_MS_MAX = 40_000
+/** If a log start has passed very many segments, they are deleted a few at a time. */
+const CLEANUP_MS_MAX = 600_000
+
+export const tiering: Feature = {
+  name: 'tiering',
+  bugs: TIER_BUGS,
+  releases: 'all',
+  plan(plan, chance) {
+    // A plan of random faults already has those of the store.
+    if (plan.aimed.length === 0 || plan.tiering === undefined || chance.split('has store faults').chance(0.5))
+      return plan
+    return { ...plan, faults: [...plan.faults, ...planStoreFaults(chance.split('store'), plan.durationMs)] }
+  },
+  create(world) {
+    const { tiers, isAlive } = world.cluster
+    if (tiers === undefined) return {}
+    let isWatching = true
+    const watch = (): void => {
+      if (!isWatching) return
+      tiers.check(isAlive)
+      world.simulation.after(CHECK_MS, watch)
+    }
+    return {
+      start: watch,
+      async check() {
+        await requireNoOrphans(world, tiers)
+        // An audit may destroy disks, and with them the metadata that the check compares with.
+        isWatching = false
+      },
+    }
+  },
+}
+
+/** Old leaders, deleted topics and failed uploads leave nothing behind. */
+async function requireNoOrphans(world: World, tiers: TierWatch): Promise<void> {
+  let orphanedSinceMs = new Map<string, number>()
+  let nextMs = 0
+  const until = (): boolean => {
+    const { nowMs } = world
+    if (nowMs < nextMs) return false
+    nextMs = nowMs + CHECK_MS
+    orphanedSinceMs = new Map([...tiers.orphans()].map((name) => [name, orphanedSinceMs.get(name) ?? nowMs]))
+    return orphanedSinceMs.size === 0 || [...orphanedSinceMs.values()].some((ms) => nowMs - ms >= ORPHAN_MS_MAX)
+  }
+  await world.simulation.run({ until, untilMs: world.nowMs + CLEANUP_MS_MAX })
+  for (const [name, sinceMs] of orphanedSinceMs) {
+    const text = `${name} has been orphaned for ${Math.round(world.nowMs - sinceMs)} ms, and nobody writes`
+    world.report({ name: 'bucket-untidy', where: 'the bucket', text })
+  }
+}

@@ -1,0 +1,87 @@
+// The features of the simulation, and the profiles that `--mode` names. A profile is a list of features and a kind of fault plan.
+
+import { consumers } from './features/consumers/feature.ts'
+import { link } from './features/link/feature.ts'
+import { membership } from './features/membership/feature.ts'
+import { operators } from './features/operators/feature.ts'
+import { queues } from './features/queues/feature.ts'
+import { registry } from './features/registry/feature.ts'
+import { replication } from './features/replication/feature.ts'
+import { shards } from './features/shards/feature.ts'
+import { tiering } from './features/tiering/feature.ts'
+import { transactions } from './features/transactions/feature.ts'
+import type { Bug } from './world/bug.ts'
+import type { Feature, Needs } from './world/feature.ts'
+
+/**
+ * `--features` runs them in this order. Membership comes first, so that the other checks see a stable set of nodes. The link and tiered
+ * storage come late, because their checks need the other features' writers to have stopped.
+ */
+export const FEATURES: readonly Feature[] = [
+  membership,
+  transactions,
+  consumers,
+  queues,
+  registry,
+  operators,
+  link,
+  replication,
+  tiering,
+  shards,
+]
+
+export interface Profile {
+  /**
+   * The faults of the main cluster. `full` and `short`: every kind, at random times within 30 or 5 virtual seconds. `aimed`: a few within
+   * 3 seconds, most of them at the features' moments. `own`: there is no main cluster, and the features bring their own.
+   */
+  readonly faults: 'full' | 'short' | 'aimed' | 'own'
+  readonly features: readonly Feature[]
+  /** Only this feature's moments and counters count; the others provide load and checks. */
+  readonly focus?: Feature
+  /** The features of one seed, if not all. */
+  choose?(seed: number, bug: Bug | undefined): readonly Feature[]
+  needs?(seed: number): Needs
+}
+
+/** In each of these, partitions keep moving while the faults last. */
+const COMBINED_SCENARIOS = ['reassign', 'replace', 'reassign', 'remove-dead', 'reassign', 'damage'] as const
+
+export const PROFILES = {
+  full: { faults: 'full', features: [replication, tiering] },
+  short: { faults: 'short', features: [replication, tiering] },
+  operators: { faults: 'own', features: [operators] },
+  transactions: { faults: 'aimed', features: [transactions] },
+  groups: {
+    faults: 'aimed',
+    features: [consumers, queues],
+    // Every fourth seed runs both kinds of group, on one coordinator.
+    choose(seed, bug) {
+      if (bug !== undefined) return [featureOf(bug)]
+      return seed % 4 === 0 ? [consumers, queues] : [seed % 2 === 1 ? consumers : queues]
+    },
+  },
+  membership: { faults: 'aimed', features: [transactions, membership], focus: membership },
+  registry: { faults: 'aimed', features: [registry] },
+  link: { faults: 'own', features: [link] },
+  shards: { faults: 'own', features: [shards] },
+  combined: {
+    faults: 'aimed',
+    features: [membership, transactions, queues, registry, link, tiering],
+    needs: (seed) => ({ tiers: true, scenario: COMBINED_SCENARIOS[seed % COMBINED_SCENARIOS.length]! }),
+  },
+} as const satisfies Record<string, Profile>
+
+export type ProfileName = keyof typeof PROFILES
+export const PROFILE_NAMES = Object.keys(PROFILES) as ProfileName[]
+
+export const BUGS: readonly Bug[] = FEATURES.flatMap(({ bugs }) => bugs)
+
+export function featureOf(bug: Bug): Feature {
+  return FEATURES.find(({ bugs }) => bugs.includes(bug))!
+}
+
+/** The profile that was made to find the bug: the first that has its feature. */
+export function profileOf(bug: Bug): ProfileName {
+  return PROFILE_NAMES.find((name) => PROFILES[name].features.includes(featureOf(bug)))!
+}

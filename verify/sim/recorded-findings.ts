@@ -1,0 +1,83 @@
+// For each profile: planted bugs, the finding that must show each, and a seed that did. `npm run sim -- --bugs --recorded` checks them.
+
+import { MEMBERSHIP_BUGS } from './features/membership/bugs.ts'
+import type { ProfileName } from './profiles.ts'
+import type { ProblemName } from './world/problems.ts'
+
+export interface RecordedFinding {
+  /** Matches `name: where: text`. */
+  readonly finding: RegExp
+  /** If a change of timing spoils this seed, the seeds after it are tried. */
+  readonly seed: number
+}
+
+const from = (seed: number, ...names: readonly ProblemName[]): RecordedFinding => ({
+  seed,
+  finding: new RegExp(`^(${names.join('|')}):`),
+})
+const loss = (seed: number): RecordedFinding => from(seed, 'record-lost', 'backup-lost', 'not-read')
+
+/** Seed 1 for the others. */
+const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
+  'learner-campaigns': 4,
+  'joint-epoch-not-committed': 4,
+  'healed-by-a-majority': 3,
+  'log-start-counts-learners': 3,
+  'join-forgets-replaced-disks': 2,
+  'join-from-member-address': 2,
+}
+
+export const RECORDED_FINDINGS: Partial<Record<ProfileName, Readonly<Record<string, RecordedFinding>>>> = {
+  // Only a few, because CI runs them on every change.
+  short: {
+    'sync-does-nothing': from(1, 'node-failed', 'lost-write', 'unseen', 'vanished'),
+    'retries-written-twice': from(1, 'duplicate', 'retry-written'),
+    'commit-not-done': from(1, 'stale-commit'),
+    'answers-swapped': from(1, 'wire-order'),
+    'barrier-without-round': from(1, 'stale-read', 'stale-commit', 'high-watermark-back'),
+    'second-cluster': from(1, 'vote-forgotten', 'node-with-amnesia'),
+    'released-before-copied': from(1, 'released-too-much'),
+    'deleted-before-committed': from(1, 'bucket-incomplete'),
+    'suspect-takes-part': from(1, 'vote-forgotten', 'leader-incomplete', 'log-mismatch'),
+  },
+  // With `--nodes 1`.
+  operators: {
+    'restored-producer-id-shared': loss(32),
+    'survivor-producer-id-shared': loss(32),
+    'restore-forgets-retention': loss(1227),
+    'empty-cluster-prunes-backup': loss(401),
+    'completion-200-trusted': loss(740),
+    'clone-not-fenced': loss(350),
+  },
+  membership: Object.fromEntries(
+    MEMBERSHIP_BUGS.map(({ name, foundAs }) => [name, from(MEMBERSHIP_SEEDS[name] ?? 1, foundAs)]),
+  ),
+  registry: {
+    'retired-id-forgotten': from(1, 'id-reused'),
+    // The leader's assertions refuse the batch that would reuse an id, so a client gets an internal error.
+    'registration-decided-early': from(1, 'client-failed'),
+    'registration-not-durable': from(1, 'schema-lost'),
+    'registry-read-unconfirmed': from(1, 'schema-lost'),
+    'deleted-config-applies': from(1, 'incompatible-accepted'),
+    'unchecked-batch-appended': from(1, 'invalid-id-stored'),
+  },
+  shards: {
+    'shards-skip-turn-agreement': { seed: 1, finding: /the restart of two machines does not finish/ },
+    'shards-skip-stage-agreement': { seed: 1, finding: /hands over while it is needed/ },
+  },
+  // Two of each feature.
+  combined: {
+    'committed-by-one-set': from(1, 'no-quorum'),
+    'learner-skips-unuploaded': from(1, 'released-too-much'),
+    'aborted-list-short': from(1, 'aborted-read'),
+    'lso-off-by-one': from(1, 'unstable-read'),
+    'dead-letter-lost': from(1, 'record-dropped'),
+    'aborted-jobs-delivered': from(1, 'aborted-read'),
+    'retired-id-forgotten': from(1, 'id-reused'),
+    'unchecked-batch-appended': from(1, 'invalid-id-stored'),
+    'link-leaves-transactions-open': from(1, 'copy-differs'),
+    'link-offset-off-by-one': from(1, 'copy-differs'),
+    'released-before-copied': from(1, 'released-too-much'),
+    'deleted-before-committed': from(1, 'bucket-incomplete'),
+  },
+}

@@ -1,0 +1,79 @@
+// Runs many seeds in a pool of processes, and prints their findings and their coverage.
+
+import { execFileSync } from 'node:child_process'
+import { Pool } from './pool.ts'
+import { commandFor, type Coverage, type Summary, type Task } from './summary.ts'
+
+/** Every so many seeds, one is run twice, and the two traces must be equal. */
+const TWICE_EVERY = 25
+/** A run of so many seeds fails if a coverage counter stays at zero. */
+const COVERING_SEEDS = 200
+
+/** Begins no seed after `minutes`. Resolves to whether the run has passed. */
+export async function runBatch(
+  tasks: readonly Task[],
+  { jobs, minutes }: { jobs: number; minutes: number },
+): Promise<boolean> {
+  const startedMs = Date.now()
+  const pool = new Pool(jobs)
+  let [ran, virtualMs, operations, acknowledged, faults, failed] = [0, 0, 0, 0, 0, 0]
+  const coverage: Record<string, number> = {}
+  const one = async (task: Task, twice: boolean): Promise<void> => {
+    if (Date.now() > startedMs + minutes * 60_000) return
+    const summary = await pool.run(task)
+    ran += 1
+    virtualMs += summary.virtualMs
+    operations += summary.operations
+    acknowledged += summary.acknowledged
+    faults += summary.faults
+    for (const [name, count] of Object.entries(summary.coverage)) coverage[name] = (coverage[name] ?? 0) + count
+    const again = twice ? await pool.run(task) : summary
+    const differs = again.traceHash !== summary.traceHash
+    if (differs) say(`seed ${task.seed}: two runs differ: ${summary.traceHash}, ${again.traceHash}`)
+    if (summary.problems.length > 0) report(task, summary, 4)
+    if (differs || summary.problems.length > 0) failed += 1
+  }
+  await Promise.all(tasks.map((task, i) => pool.slot(() => one(task, i % TWICE_EVERY === 0))))
+  pool.close()
+  const seconds = (Date.now() - startedMs) / 1000
+  const last = tasks.at(-1)
+  say(
+    `${ran} seeds (${last?.mode}), ${failed} failed; ${operations} operations, ${acknowledged} records acknowledged, ` +
+      `${faults} faults; ${(virtualMs / 1000).toFixed(0)} virtual seconds in ${seconds.toFixed(1)} s ` +
+      `(${((ran * 60) / seconds).toFixed(0)} seeds a minute, ${(virtualMs / 1000 / seconds).toFixed(1)} virtual seconds a second)`,
+  )
+  reportCoverage(coverage)
+  const unreached = Object.keys(coverage).filter((name) => coverage[name] === 0)
+  // Only a profile as it is defined is meant to reach every counter.
+  const isProfile = last?.nodes === undefined && last?.features === undefined
+  const isVacuous = ran >= COVERING_SEEDS && isProfile && unreached.length > 0
+  if (isVacuous) say(`never reached in ${ran} seeds: ${unreached.join(', ')}`)
+  return failed === 0 && !isVacuous
+}
+
+export function reportCoverage(coverage: Coverage): void {
+  const counts = Object.entries(coverage).map(([name, count]) => `${count} ${name}`)
+  if (counts.length > 0) say(`coverage: ${counts.join(', ')}`)
+}
+
+export function report(task: Task, summary: Summary, problemsMax: number): void {
+  const { problems, operations, acknowledged, faults, starts, traceHash } = summary
+  const what = `${operations} operations, ${acknowledged} records acknowledged, ${faults} faults`
+  say(`seed ${task.seed} (${task.mode}): ${what}, ${starts} starts, trace ${traceHash}`)
+  for (const { name, where, text } of problems.slice(0, problemsMax)) say(`  ${name}: ${where}: ${text}`)
+  if (problems.length === 0) return
+  if (problems.length > problemsMax) say(`  … and ${problems.length - problemsMax} more`)
+  say(`  again: ${commandFor(task)}    (commit ${commit()})`)
+}
+
+export function say(line: string): void {
+  process.stdout.write(`${line}\n`)
+}
+
+function commit(): string {
+  try {
+    return execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim()
+  } catch {
+    return 'unknown'
+  }
+}
