@@ -131,13 +131,13 @@ export class MemoryStoredLog implements StoredLog {
   readonly priority = 'records'
   readonly id: LogId
   readonly incarnation = 1
-  readonly memoryStart = asOffset(0)
+  memoryStart = asOffset(0)
   readonly descriptor: Uint8Array
   readonly #store: MemoryStore
   #log = new MemoryLog()
   /** What is durable, where truncations, installs and log starts since have taken from it. */
   #durableLog: MemoryLog | undefined
-  #damage: Damage | undefined
+  damage: Damage | undefined
   #repairedTo = asOffset(0)
   #damageListeners: ((damage: Damage) => void)[] = []
   #listeners: ((durable: Position) => void)[] = []
@@ -212,7 +212,7 @@ export class MemoryStoredLog implements StoredLog {
     this.#log.truncate(to)
     const { damage } = this
     if (damage !== undefined && damage.to > to.offset) {
-      this.#damage = damage.from < to.offset ? { from: damage.from, to: to.offset } : undefined
+      this.damage = damage.from < to.offset ? { from: damage.from, to: to.offset } : undefined
     }
     const below = positionBelow(this.#log.epochs, this.end)
     if (comparePositions(this.durable, below) > 0) this.durable = below
@@ -223,7 +223,7 @@ export class MemoryStoredLog implements StoredLog {
     this.#keepDurable()
     this.#log.install(to)
     this.tombstonesRemovedBelow = to.tombstonesRemovedBelow ?? asOffset(0)
-    this.#damage = undefined
+    this.damage = undefined
     this.durable = { epoch: NO_EPOCH, offset: asOffset(0) }
     this.#store.accepted()
   }
@@ -231,7 +231,7 @@ export class MemoryStoredLog implements StoredLog {
   advanceLogStart(offset: Offset): void {
     this.#keepDurable()
     this.#log.advanceLogStart(offset)
-    if (this.#damage !== undefined && this.#damage.to <= offset) this.#damage = undefined
+    if (this.damage !== undefined && this.damage.to <= offset) this.damage = undefined
     this.#store.accepted()
   }
 
@@ -239,12 +239,8 @@ export class MemoryStoredLog implements StoredLog {
     assert(this.#store.level >= Level.TIERS, `release at level ${this.#store.level}`)
     this.#keepDurable()
     this.#log.release(to)
-    if (this.#damage !== undefined && this.#damage.to <= to) this.#damage = undefined
+    if (this.damage !== undefined && this.damage.to <= to) this.damage = undefined
     this.#store.accepted()
-  }
-
-  get damage(): Damage | undefined {
-    return this.#damage
   }
 
   onDamage(listener: (damage: Damage) => void): void {
@@ -253,19 +249,19 @@ export class MemoryStoredLog implements StoredLog {
 
   /** Makes reads in the range fail until it is repaired, as if its bytes had gone bad. The borders are those of batches. */
   harm(damage: Damage): void {
-    this.#damage = damage
+    this.damage = damage
     this.#repairedTo = damage.from
     for (const listener of this.#damageListeners) listener(damage)
   }
 
   async repair(batches: Uint8Array, summary: readonly BatchSummary[]): Promise<Offset> {
-    const damage = this.#damage
+    const damage = this.damage
     assert(damage !== undefined, `nothing to repair in ${this.id}`)
     const from = summary[0]?.baseOffset
-    assert(from === this.#repairedTo || from === damage.from, `repair from ${from}`)
+    assert(from === this.#repairedTo || from === Math.max(damage.from, this.localStart), `repair from ${from}`)
     this.#repairedTo = this.#log.replace(batches, summary)
     assert(this.#repairedTo <= damage.to, `repair beyond ${damage.to}`)
-    if (this.#repairedTo === damage.to) this.#damage = undefined
+    if (this.#repairedTo === damage.to) this.damage = undefined
     return this.#repairedTo
   }
 
@@ -279,7 +275,11 @@ export class MemoryStoredLog implements StoredLog {
     this.#listeners.push(listener)
   }
 
-  read(request: ReadRequest): StoredBytes {
+  read(request: ReadRequest): StoredBytes | Promise<StoredBytes> {
+    return this.readNow(request)
+  }
+
+  readNow(request: ReadRequest): StoredBytes {
     const { damage } = this
     if (damage === undefined || request.from >= damage.to) return this.#log.read(request)
     if (request.from >= damage.from) {

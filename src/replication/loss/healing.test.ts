@@ -169,7 +169,7 @@ test('healing begins once, however often damage is told, and again for damage af
 
 test('what lies below the log start is not asked for: the leader has none of it', async () => {
   const ward = sick()
-  ward.group.log.logStart = asOffset(3)
+  ward.group.log.advanceLogStart(asOffset(3))
   ward.answer = () => records(3)
   await ward.heal()
   assert.deepEqual(ward.asked, ['3 to 4 of 2'])
@@ -347,7 +347,7 @@ test('who does not lead, or does not have all of it, gives nothing', async () =>
   const ward = leading()
   assert.deepEqual(await ward.serve(6, 10), [])
   assert.equal(ward.group.log.reads.length, 0)
-  ward.group.log.logStart = asOffset(3)
+  ward.group.log.advanceLogStart(asOffset(3))
   assert.deepEqual(await ward.serve(2, 4), [])
   const follower = sick()
   follower.group.log.damage = undefined
@@ -380,11 +380,12 @@ test('an answer says what tombstones are gone, and whether the replica can be sp
 
 test('an answer says whether the bytes went from here, while readers get them elsewhere', async () => {
   const ward = leading()
+  for (let i = 0; i < 2; i++) ward.group.write()
   ward.group.log.release(asOffset(10))
   assert.deepEqual(await ward.head(), [0, 1])
   ward.group.log.release(asOffset(11))
   assert.deepEqual(await ward.head(), [0, 3])
-  ward.group.log.logStart = asOffset(11)
+  ward.group.log.advanceLogStart(asOffset(11))
   assert.deepEqual(await ward.head(), [0, 1])
   // Only the leader's word counts.
   const follower = sick()
