@@ -7,6 +7,7 @@ import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { logIdOf, type PartitionImage, type TopicImage } from '../controller/metadata/metadata-image.ts'
 import { membershipOf, nodeIdsOf } from '../controller/reassignment/membership.ts'
 import type { Clock, Timers } from '../env/env.ts'
+import { RetryLoop } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import type { Leader, LogHost } from '../replicated-log/replicated-log.ts'
 import { MOVES_ALONE, type LeaderMoves } from './node-cluster-admin.ts'
@@ -95,13 +96,12 @@ export class ClusterLeaderMoves implements LeaderMoves {
   /** The new leadership, once this node knows it; a guess where it takes too long. */
   async #heard(id: LogId, guess: Leader): Promise<Leader> {
     const { env, host } = this.#parts
-    const untilMs = env.clock.monotonicMs() + HEARD_MS_MAX
-    for (;;) {
+    const loop = new RetryLoop(env, { delay: HEARD_RETRY_MS, timeoutMs: HEARD_MS_MAX })
+    do {
       const leader = host.leaderOf(id)
       if (leader !== undefined && leader.epoch > guess.epoch) return leader
-      if (env.clock.monotonicMs() >= untilMs) return guess
-      await new Promise<void>((resolve) => env.timers.after(HEARD_RETRY_MS, resolve))
-    }
+    } while (await loop.again())
+    return guess
   }
 }
 

@@ -4,6 +4,7 @@
 import type { NodeId } from '../base/brand.ts'
 import { Level } from '../base/format-level.ts'
 import type { Clock, Timers } from '../env/env.ts'
+import { poll, raceTimeout } from '../env/retry.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { json } from '../protocol/json.ts'
 import { decodeAnswer, decodeCall, encodeAnswer, encodeCall } from './call-codec.ts'
@@ -56,13 +57,9 @@ export class CommandForwarder {
   }
 
   async run<Name extends CommandName>(name: Name, args: ArgsOf<Name>): Promise<ResultOf<Name>> {
-    const untilMs = this.#env.clock.monotonicMs() + LEADER_WAIT_MS_MAX
-    for (;;) {
-      const refused = await this.#attempt(name, args)
-      if (refused.done) return refused.result
-      if (this.#env.clock.monotonicMs() >= untilMs) return refused.result
-      await this.#sleep(LEADER_RETRY_MS)
-    }
+    const policy = { delay: LEADER_RETRY_MS, timeoutMs: LEADER_WAIT_MS_MAX }
+    const { result } = await poll(this.#env, { ...policy, until: ({ done }) => done }, () => this.#attempt(name, args))
+    return result
   }
 
   /** Not done: nobody there decided anything, so that it may be tried again. */
@@ -125,17 +122,12 @@ export class CommandForwarder {
    */
   async #heardByAll(): Promise<void> {
     const { offset, brokers } = this.#controller.image
-    const untilMs = this.#env.clock.monotonicMs() + HEARD_WAIT_MS_MAX
     const others = [...brokers.values()]
       .map(({ nodeId }) => nodeId)
       .filter((nodeId) => nodeId !== this.#nodeId && this.#link.isUp(nodeId))
-    const heard = others.map(async (nodeId) => {
-      while ((await this.#appliedBy(nodeId)) < offset) {
-        if (this.#env.clock.monotonicMs() >= untilMs) return
-        await this.#sleep(HEARD_RETRY_MS)
-      }
-    })
-    await Promise.race([Promise.all(heard), this.#sleep(HEARD_WAIT_MS_MAX)])
+    const policy = { delay: HEARD_RETRY_MS, timeoutMs: HEARD_WAIT_MS_MAX }
+    const heard = others.map((nodeId) => poll(this.#env, policy, async () => (await this.#appliedBy(nodeId)) >= offset))
+    await raceTimeout(this.#env.timers, Promise.all(heard), HEARD_WAIT_MS_MAX)
   }
 
   /** -1: it does not say. */
@@ -162,10 +154,6 @@ export class CommandForwarder {
       })
       const timer = this.#env.timers.after(APPLIED_WAIT_MS_MAX, () => settle(false))
     })
-  }
-
-  #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#env.timers.after(ms, resolve))
   }
 }
 

@@ -170,7 +170,7 @@ export class Controller extends CommandMethods implements MetadataView {
   /** The first leader gives the cluster its id; where its commit fails, the next leader does. */
   async #form(clusterId: string, members: readonly Voter[]): Promise<void> {
     const founders = { members, own: this.knownLevels, buildOf: this.#buildOf }
-    const level = await foundersLevel(this.#env.timers, founders)
+    const level = await foundersLevel(this.#env, founders)
     const first = firstRecords(clusterId, members, level)
     const formed = this.#machine.submit(({ clusterId: known }) => ({
       changes: known === '' ? first : [],

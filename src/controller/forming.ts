@@ -2,8 +2,8 @@
 // moment ago, since a cluster forms of no fewer.
 
 import { highestCommon, Level, type LevelRange } from '../base/format-level.ts'
-import type { Timers } from '../env/env.ts'
 import type { Voter } from '../base/voter.ts'
+import { RetryLoop, type RetryEnv } from '../env/retry.ts'
 import type { BuildOf } from './levels.ts'
 import type { BrokerImage } from './metadata/metadata-image.ts'
 import type { MetadataRecord } from './metadata/metadata-records.ts'
@@ -25,13 +25,13 @@ export function firstRecords(clusterId: string, members: readonly Voter[], level
 }
 
 /** The lowest that this build knows where a founder does not say: it rises later, as everywhere. */
-export async function foundersLevel(timers: Timers, { members, own, buildOf }: FoundersOptions): Promise<number> {
-  for (let waitedMs = 0; waitedMs < FOUNDERS_MS_MAX; waitedMs += ASK_EVERY_MS) {
+export async function foundersLevel(env: RetryEnv, { members, own, buildOf }: FoundersOptions): Promise<number> {
+  const loop = new RetryLoop(env, { delay: ASK_EVERY_MS, attemptsMax: FOUNDERS_MS_MAX / ASK_EVERY_MS + 1 })
+  do {
     const ranges = members.map(({ nodeId }) => buildOf(nodeId)?.levels)
     const known = ranges.filter((range) => range !== undefined)
     if (known.length === ranges.length) return highestCommon([own, ...known]) ?? own.min
-    await new Promise<void>((resolve) => timers.after(ASK_EVERY_MS, resolve))
-  }
+  } while (await loop.again())
   return own.min
 }
 

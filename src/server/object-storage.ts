@@ -57,7 +57,7 @@ export class ObjectStorage {
   constructor(options: ObjectStorageOptions) {
     const { env, dataDir, controller, metrics, closing, bounds = {} } = options
     this.#options = options
-    this.#tiers = new MetadataTiers({ controller, timers: env.timers })
+    this.#tiers = new MetadataTiers({ controller, env })
     // Clusters may share a bucket.
     const folder = new ObjectFolder(options.store, controller.image.clusterId)
     this.#lists = new TierLists(folder)

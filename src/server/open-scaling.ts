@@ -46,5 +46,5 @@ export function openScaling(parts: {
     controllerEpoch: () => (controller.controllerId === nodeId ? log.role.epoch : undefined),
   })
   closing.add('balancer', () => balancer.close())
-  return new NodeScalingAdmin({ ...shared, controller, probe })
+  return new NodeScalingAdmin({ ...shared, clock: env.clock, controller, probe })
 }

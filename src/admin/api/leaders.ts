@@ -4,11 +4,11 @@ import type { BrokerConnection } from '../../client/connection.ts'
 import { ClientError, KafkaError, RequestError } from '../../client/client-error.ts'
 import { type Isolation, ISOLATION_CODES } from '../../client/consumer/consumer-options.ts'
 import { byTopic, keyOf, type TopicPartition } from '../../client/partition-offsets.ts'
-import type { Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { ApiError } from '../errors.ts'
+import { poll, raceTimeout } from '../../env/retry.ts'
 import type { Here } from './here.ts'
 
 /** Longer than any healthy node takes, shorter than a person's patience. */
@@ -160,33 +160,22 @@ const TRIES = 3
 const PAUSE_MS = 300
 
 /** Asks again for what is missing: a leader that has just gone, or handed over, has a successor in a moment. */
-export async function untilAllTold<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
+export function untilAllTold<T extends readonly (ReadonlyMap<string, unknown> | undefined)[]>(
   { kafka }: Here,
   count: number,
   ask: () => Promise<T>,
 ): Promise<T> {
-  for (let tries = 1; ; tries++) {
-    const answers = await ask()
-    if (tries === TRIES || answers.every((one) => one === undefined || one.size === count)) {
-      return answers
-    }
-    const { timers } = kafka.cluster.env
-    await new Promise<void>((resolve) => timers.after(PAUSE_MS, resolve))
-  }
+  const until = (answers: T): boolean => answers.every((one) => one === undefined || one.size === count)
+  return poll(kafka.cluster.env, { delay: PAUSE_MS, attemptsMax: TRIES, until }, ask)
 }
 
 /** Asks again while something is missing, for as long as one that does not answer may take. */
-export async function untilComplete<T extends { readonly complete: boolean }>(
+export function untilComplete<T extends { readonly complete: boolean }>(
   { kafka }: Here,
   ask: () => Promise<T>,
 ): Promise<T> {
-  const { clock, timers } = kafka.cluster.env
-  const untilMs = clock.monotonicMs() + ASK_MS_MAX
-  for (;;) {
-    const answer = await ask()
-    if (answer.complete || clock.monotonicMs() + PAUSE_MS > untilMs) return answer
-    await new Promise<void>((resolve) => timers.after(PAUSE_MS, resolve))
-  }
+  const until = ({ complete }: T): boolean => complete
+  return poll(kafka.cluster.env, { delay: PAUSE_MS, timeoutMs: ASK_MS_MAX - PAUSE_MS, until }, ask)
 }
 
 export function noLeader({ topic, partition }: TopicPartition): ApiError {
@@ -245,23 +234,9 @@ export async function askNode<T>(
   const address = kafka.addressOf(nodeId)
   if (address === undefined) return undefined
   const { cluster } = kafka
-  return within(cluster.env.timers, timeoutMs, cluster.connectionTo(address).then(ask))
-}
-
-function within<T>(timers: Timers, ms: number, asked: Promise<T>): Promise<T | undefined> {
-  return new Promise((resolve, reject) => {
-    const timer = timers.after(ms, () => resolve(undefined))
-    asked.then(
-      (value) => {
-        timer.cancel()
-        resolve(value)
-      },
-      (error: unknown) => {
-        timer.cancel()
-        if (isAnswer(error)) resolve(undefined)
-        else reject(error instanceof Error ? error : new Error(String(error)))
-      },
-    )
+  return raceTimeout(cluster.env.timers, cluster.connectionTo(address).then(ask), timeoutMs).catch((error: unknown) => {
+    if (isAnswer(error)) return undefined
+    throw error
   })
 }
 

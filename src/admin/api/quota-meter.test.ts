@@ -7,6 +7,7 @@ import { Simulation } from '../../env/sim/simulation.ts'
 import type { ClientQuotaName } from '../../security/client-quota.ts'
 import { ANONYMOUS } from '../../security/principal.ts'
 import { ApiError } from '../errors.ts'
+import { sleepFor } from '../../env/retry.ts'
 import type { QuotaKind } from './operation.ts'
 import { QuotaMeter } from './quota-meter.ts'
 
@@ -32,7 +33,7 @@ test('parallel producers that ignore Retry-After get the rate of their quota tog
         bytes += body.length
       } catch (error) {
         assert.ok(error instanceof ApiError && error.status === 429)
-        await new Promise<void>((resolve) => env.timers.after(100, resolve))
+        await sleepFor(env.timers, 100)
       }
     }
   }

@@ -12,6 +12,7 @@ import type { ClientQuotaName } from '../../security/client-quota.ts'
 import { type Principal, principalText } from '../../security/principal.ts'
 import { HTTP_CLIENT_ID } from '../api-path.ts'
 import { ApiError } from '../errors.ts'
+import { sleepFor } from '../../env/retry.ts'
 import type { QuotaKind } from './operation.ts'
 
 export interface NodeQuotas {
@@ -141,7 +142,7 @@ export class QuotaMeter {
     const { env, quotas } = this.#known
     const delayMs = Math.min(waitMs, DELAY_MS_MAX)
     quotas.countThrottled(usage, delayMs)
-    return new Promise((resolve) => void env.timers.after(delayMs, resolve))
+    return sleepFor(env.timers, delayMs)
   }
 
   #refusal({ usage, waitMs }: Debt): ApiError {

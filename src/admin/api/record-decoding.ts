@@ -3,6 +3,7 @@
 
 import type { PrimitivePart } from '../../base/primitive-formats.ts'
 import type { Clock } from '../../env/env.ts'
+import { raceTimeout } from '../../env/retry.ts'
 import type { LogRecord } from '../../records/read.ts'
 import { RegistryError } from '../../schema-registry/errors.ts'
 import type { RegisteredSchema } from '../../schema-registry/resolve.ts'
@@ -99,18 +100,14 @@ export class BrowserDecoding {
     schemaId: FramedSchemaId,
     lookup: Promise<RegisteredSchema | undefined>,
   ): Promise<RegisteredSchema | string> {
-    const timeout = Promise.withResolvers<string>()
-    const timer = this.#here.timers.after(LOOKUP_MS_MAX, () =>
-      timeout.resolve('the schema registry did not respond in time'),
-    )
     try {
-      const found = await Promise.race([lookup, timeout.promise])
-      return found ?? `the registry has no schema with ${schemaIdText(schemaId)}`
+      const found = lookup.then((schema) => schema ?? `the registry has no schema with ${schemaIdText(schemaId)}`)
+      return (
+        (await raceTimeout(this.#here.timers, found, LOOKUP_MS_MAX)) ?? 'the schema registry did not respond in time'
+      )
     } catch (error) {
       if (error instanceof RegistryError) return error.message
       throw error
-    } finally {
-      timer.cancel()
     }
   }
 }

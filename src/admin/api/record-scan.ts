@@ -7,6 +7,7 @@ import { keyOf } from '../../client/partition-offsets.ts'
 import { fetchBatches, type FetchedBatches, recordsFrom } from '../../client/consumer/fetch-request.ts'
 import { RequestError } from '../../client/client-error.ts'
 import { Heap } from '../../base/heap.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { STEP_BYTES, Turns } from '../../env/turns.ts'
 import { codecIdAt, wholeBatchBytesAt } from '../../records/batch-header.ts'
 import { type Codec, codecOf } from '../../records/codecs.ts'
@@ -192,7 +193,7 @@ class Scan {
     for (const one of asked) this.#sort(one)
     if (results.includes(true)) return
     const { timers } = kafka.cluster.env
-    await new Promise<void>((resolve) => timers.after(PAUSE_MS, resolve))
+    await sleepFor(timers, PAUSE_MS)
   }
 
   /** Whether anything came of it. */

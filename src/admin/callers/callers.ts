@@ -9,6 +9,7 @@ import { type FailedLogin, FailedLogins } from '../../security/audit.ts'
 import { equalMacs, hmacSha256 } from '../../security/mac.ts'
 import { ANONYMOUS, type Principal, TOKEN_BEARER } from '../../security/principal.ts'
 import { ApiError } from '../errors.ts'
+import { sleepFor } from '../../env/retry.ts'
 import { areSame, Sessions } from './sessions.ts'
 import { bearerIn, cookieIn, HTTP_LISTENER, passwordIn, type PasswordShown, viaOf } from './shown.ts'
 import { SESSION_HOURS_MAX, type WayIn } from './ways.ts'
@@ -164,7 +165,7 @@ export class Callers {
       throw new ApiError('TOO_MANY_LOGINS', 'too many authentications are in progress; try again')
     }
     const leftMs = accounts.refusalDelayMs() - (env.clock.monotonicMs() - begunMs)
-    await new Promise<void>((resolve) => env.timers.after(Math.max(0, leftMs), resolve))
+    await sleepFor(env.timers, Math.max(0, leftMs))
     throw new ApiError('UNAUTHORIZED', REFUSED)
   }
 

@@ -7,16 +7,18 @@ import { type Departure, furtherShardsOf } from '../../controller/members/remova
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { MetadataView } from '../../controller/metadata/metadata-view.ts'
 import { machineNameOf } from '../../controller/placement.ts'
-import type { Timers } from '../../env/env.ts'
+import type { Clock, Timers } from '../../env/env.ts'
 import { Turns } from '../../env/turns.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { AdminResult } from '../cluster-admin.ts'
+import { poll, type RetryEnv } from '../../env/retry.ts'
 import type { ReassignmentTracker } from './reassignment-tracker.ts'
 import { previewRemoval, stallReasons, withoutMoves } from './removal-preview.ts'
 import { NO_CONTROLLER, type AdminRefusal, isPassing, refused, refusedBy } from './results.ts'
 import type { RemovalOptions, RemovalReport, RemovalState } from './scaling-admin.ts'
 
 export interface ScalingParts {
+  readonly clock: Clock
   readonly timers: Timers
   readonly controller: MetadataView
   readonly probe: ClusterProbe
@@ -28,33 +30,21 @@ const ELECTION_MS_MAX = 3_000
 const ELECTION_POLL_MS = 50
 
 /** Waits out an election: a change of the metadata voters is one, and so is the death of the node that is to be removed. */
-export async function hasController({ controller, timers }: ScalingParts): Promise<boolean> {
-  for (let waitedMs = 0; controller.controllerId === undefined; waitedMs += ELECTION_POLL_MS) {
-    if (waitedMs >= ELECTION_MS_MAX) return false
-    await new Promise<void>((resolve) => void timers.after(ELECTION_POLL_MS, resolve))
-  }
-  return true
+export function hasController(parts: ScalingParts): Promise<boolean> {
+  const policy = { delay: ELECTION_POLL_MS, timeoutMs: ELECTION_MS_MAX }
+  return poll(parts, policy, () => parts.controller.controllerId !== undefined)
 }
 
 const RETRY_MS = 200
 
 /** Repeats `attempt` for the time of an election, while it fails for a reason that passes. */
-export async function persistently<T>(
-  { timers }: Pick<ScalingParts, 'timers'>,
+export function persistently<T>(
+  env: RetryEnv,
   attempt: () => Promise<AdminResult<T>>,
   mayPass: (refusal: AdminRefusal) => boolean = isPassing,
 ): Promise<AdminResult<T>> {
-  let isOver = false
-  const deadline = timers.after(ELECTION_MS_MAX, () => (isOver = true))
-  try {
-    for (;;) {
-      const result = await attempt()
-      if (result.ok || isOver || !mayPass(result)) return result
-      await new Promise<void>((resolve) => void timers.after(RETRY_MS, resolve))
-    }
-  } finally {
-    deadline.cancel()
-  }
+  const until = (result: AdminResult<T>): boolean => result.ok || !mayPass(result)
+  return poll(env, { delay: RETRY_MS, timeoutMs: ELECTION_MS_MAX, until }, attempt)
 }
 
 export class NodeRemoval {

@@ -34,7 +34,7 @@ function rig(...results: readonly CommandResult[]) {
     return Promise.resolve(changes.map(() => result))
   }
   const controller = { image: EMPTY_METADATA, changeTiers }
-  const tiers = new MetadataTiers({ controller, timers: time.timers })
+  const tiers = new MetadataTiers({ controller, env: time })
   const outcomeOf = async (): Promise<string> => {
     const outcome = tiers.change(change(0, 'a', 'b'))
     await time.advance(60_000)
@@ -75,7 +75,7 @@ test('an answer that was lost is made up for by asking again', async () => {
   const log = asLogId(`${created!.topicId}-0`)
   let lost = 1
   const tiers = new MetadataTiers({
-    timers: time.timers,
+    env: time,
     controller: {
       get image() {
         return controller.image

@@ -4,15 +4,15 @@
 import { assert } from '../../base/assert.ts'
 import type { LogId } from '../../base/brand.ts'
 import type { TierChange, TierState } from '../../base/tier-state.ts'
-import type { Timers } from '../../env/env.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type CommandResult, isUndecided } from '../commands.ts'
 import type { SeenTierChange } from '../change-tiers.ts'
+import { RetryLoop, type RetryEnv } from '../../env/retry.ts'
 import type { MetadataView } from './metadata-view.ts'
 
 export interface MetadataTiersOptions {
   readonly controller: Pick<MetadataView, 'image' | 'changeTiers'>
-  readonly timers: Timers
+  readonly env: RetryEnv
 }
 
 interface Asked {
@@ -29,12 +29,12 @@ const RETRY_MS = 500
 /** What copies, trims and deletes objects knows it as the register of tiers (`tiering/tier-register.ts`). */
 export class MetadataTiers {
   readonly #controller: MetadataTiersOptions['controller']
-  readonly #timers: Timers
+  readonly #env: RetryEnv
   #asked: Asked[] = []
 
-  constructor({ controller, timers }: MetadataTiersOptions) {
+  constructor({ controller, env }: MetadataTiersOptions) {
     this.#controller = controller
-    this.#timers = timers
+    this.#env = env
   }
 
   /** As applied on this node; undefined: nothing of this log is in the bucket. */
@@ -51,20 +51,20 @@ export class MetadataTiers {
     const former = this.#controller.image.formerManifests.get(asked.log) ?? null
     const change = { ...asked, former }
     let mayBeDone = false
-    for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt++) {
-      if (attempt > 1) await new Promise<void>((resolve) => this.#timers.after(RETRY_MS, resolve))
+    const loop = new RetryLoop(this.#env, { delay: RETRY_MS, attemptsMax: ATTEMPTS_MAX })
+    do {
       const result = await this.#submit(change)
       if (result.errorCode === ErrorCode.NONE) return 'done'
       // Where an earlier attempt was done after all, another change may have built on it before this one was refused.
       if (!isUndecided(result)) return mayBeDone ? 'unknown' : 'refused'
       mayBeDone ||= result.errorCode === ErrorCode.REQUEST_TIMED_OUT
-    }
+    } while (await loop.again())
     return 'unknown'
   }
 
   #submit(change: SeenTierChange): Promise<CommandResult> {
     return new Promise((answer) => {
-      if (this.#asked.length === 0) this.#timers.soon(() => this.#flush())
+      if (this.#asked.length === 0) this.#env.timers.soon(() => this.#flush())
       this.#asked.push({ change, answer })
     })
   }

@@ -4,6 +4,7 @@ import { ObjectStoreError } from '../../../objects/object-store.ts'
 import { ApiError } from '../../errors.ts'
 import type { Handlers, Here } from '../here.ts'
 import type { tierOperations } from '../operations/tiers.ts'
+import { raceTimeout } from '../../../env/retry.ts'
 
 /** Requests to the store are retried for a minute, but commands blame the node after ten seconds of silence. */
 const ANSWER_MS_MAX = 8_000
@@ -16,23 +17,19 @@ export const tierHandlers: Handlers<typeof tierOperations> = {
   claimTiers: async (_, here) => ({ fence: await inTime(here, (tiers) => tiers.claim()) }),
 }
 
-async function inTime<T>(
+async function inTime<T extends object>(
   { cleaner, timers }: Here,
   ask: (tiers: NonNullable<Here['cleaner']>) => Promise<T>,
 ): Promise<T> {
   if (cleaner === undefined) {
     throw new ApiError('BAD_REQUEST', 'no object store is configured: see chronik.object.store')
   }
-  const { promise: late, reject } = Promise.withResolvers<never>()
-  const timer = timers.after(ANSWER_MS_MAX, () => {
-    reject(new ApiError('UNREACHABLE', "the object store does not respond; see the node's log"))
-  })
   try {
-    return await Promise.race([ask(cleaner), late])
+    const answer = await raceTimeout(timers, ask(cleaner), ANSWER_MS_MAX)
+    if (answer !== undefined) return answer
+    throw new ApiError('UNREACHABLE', "the object store does not respond; see the node's log")
   } catch (error) {
     if (!(error instanceof ObjectStoreError)) throw error
     throw new ApiError('UNREACHABLE', `the object store: ${error.message}`)
-  } finally {
-    timer.cancel()
   }
 }

@@ -21,6 +21,7 @@ import {
 import type { AnswerOf, May } from '../operation.ts'
 import { pageOfNames } from '../pages.ts'
 import type { topicOperations } from '../operations/topics.ts'
+import { poll } from '../../../env/retry.ts'
 
 type TopicDetail = AnswerOf<(typeof topicOperations)['topic']>
 type PartitionDetail = TopicDetail['partitionsDetail'][number]
@@ -105,19 +106,17 @@ const LOOK_MS = 20
 
 /** New partitions have their first leaders in a moment; whoever made them should not see them without. */
 async function untilLed({ admin, kafka }: Here, name: string): Promise<void> {
-  const { clock, timers } = kafka.cluster.env
-  const endMs = clock.monotonicMs() + LED_MS_MAX
-  const turns = new Turns(timers)
+  const { env } = kafka.cluster
+  const turns = new Turns(env.timers)
   /** Partitions from the first on that had a leader when they were looked at. */
   let led = 0
-  while (clock.monotonicMs() < endMs) {
+  await poll(env, { delay: LOOK_MS, timeoutMs: LED_MS_MAX }, async () => {
     for await (const { leader } of turns.each(admin.eachPartition(name, led))) {
       if (leader === null) break
       led++
     }
-    if (led > 0 && led >= admin.partitionCount(name)) return
-    await new Promise<void>((resolve) => timers.after(LOOK_MS, resolve))
-  }
+    return led > 0 && led >= admin.partitionCount(name)
+  })
 }
 
 function* ownTopics(names: Iterable<string>): Iterable<string> {
