@@ -96,6 +96,12 @@ const canaries: Readonly<Record<string, readonly SourceFile[]>> = {
   ],
   suppressions: [{ path: 'src/base/x.ts', text: ['// @ts-', 'ignore'].join('') }],
   'literal-spreads': [{ path: 'src/base/x.ts', text: ['const a = { b, ...', '{ c, d } }'].join('') }],
+  retries: [
+    { path: 'src/cli/a.ts', text: 'await new Promise<void>((resolve) => void timers.after(10, resolve))\n' },
+    { path: 'src/cli/b.ts', text: 'const delayMs = Math.min(RETRY_MS_MIN * 2 ** failures, RETRY_MS_MAX)\n' },
+    { path: 'src/cli/c.ts', text: 'this.#delayMs = Math.min(2 * this.#delayMs, RETRY_MS_MAX)\n' },
+    { path: 'src/cli/d.ts', text: 'pauseMs = Math.min(pauseMs * 2, PAUSE_MS_MAX)\n' },
+  ],
   'module-state': [
     { path: 'src/base/x.ts', text: 'export let count = 0\n' },
     { path: 'src/base/y.ts', text: 'const seen = new Map<string, number>()\n' },

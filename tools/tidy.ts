@@ -220,6 +220,20 @@ const literalSpreads = lineRule('literal-spreads', 'layout is left to the format
   /\.\.\.\{/.test(line) ? 'spreads an object literal: write its properties in place' : undefined,
 )
 
+const sleeping = /new Promise\b.*\.after\(.*\bresolve\)/
+const doubling = /(Ms|_MS\w*\W?|_MS\[\w+\]) \* 2 \*\* |Math\.min\(.*(\b2 \* [\w.#]*Ms\b|Ms \* 2\b)/
+/** The utility itself; the Raft core, which may not import it; and a threshold that doubles but is no delay. */
+const mayDouble = ['src/env/retry.ts', 'src/raft/election-timer.ts', 'src/peers/disk-health.ts']
+const retries = lineRule(
+  'retries',
+  'waits and back-off come from src/env/retry.ts',
+  (path) => isSource(path) && !mayDouble.includes(path),
+  (line) => {
+    if (sleeping.test(line)) return 'a hand-written wait: use sleepFor, retry or poll'
+    return doubling.test(line) ? 'a hand-written back-off: use backoffMs' : undefined
+  },
+)
+
 const mutableGlobal = /^(export\s+)?(let|var)\s/
 const globalCollection =
   /^(?:export\s+)?const\s+\w+(\s*:\s*[^=]+)?\s*=\s*(?:new\s+(?:Map|Set|WeakMap|WeakSet)\b|\[\]|\{\})/
@@ -403,6 +417,7 @@ export const rules: readonly Rule[] = [
   registryHosts,
   suppressions,
   literalSpreads,
+  retries,
   moduleState,
   barrels,
   namesOnce,
