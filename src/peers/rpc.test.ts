@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
-import type { Timers } from '../env/env.ts'
+import { FakeClock } from '../env/testing/fake-clock.ts'
 import { json } from '../protocol/json.ts'
 import { Reader } from '../protocol/reader.ts'
 import { defineRpc, type RpcDefinitionOptions } from './define-rpc.ts'
@@ -17,8 +17,7 @@ const METHOD = 7
 const textOf = (body: Uint8Array): string => new TextDecoder().decode(body)
 
 class Pair {
-  /** Timers that neither ended nor were cancelled. */
-  readonly timers = new Set<() => void>()
+  readonly time = new FakeClock()
   /** Frames wait here while the connection is `held`. */
   readonly held: (() => void)[] = []
   readonly logged: unknown[] = []
@@ -27,15 +26,8 @@ class Pair {
   readonly two: Rpc = this.#calls(TWO, ONE, () => this.one)
 
   #calls(from: NodeId, peer: NodeId, other: () => Rpc): Rpc {
-    const timers: Timers = {
-      after: (_ms, callback) => {
-        this.timers.add(callback)
-        return { cancel: () => void this.timers.delete(callback) }
-      },
-      soon: () => assert.fail('nothing is soon'),
-    }
     return new Rpc({
-      timers,
+      timers: this.time,
       log: { error: (_message, fields) => void this.logged.push(fields?.['error']) },
       send: (to, frame) => {
         assert.equal(to, peer)
@@ -83,7 +75,7 @@ test('a call comes back with its answer, each with its own', async () => {
   await arrived()
   for (const answer of answers.toReversed()) answer()
   assert.deepEqual(await Promise.all(calls), ['a!', 'b!'])
-  assert.equal(pair.timers.size, 0)
+  assert.equal(pair.time.timerCount, 0)
 })
 
 test('a handler that fails says why, and so does a node without one', async () => {
@@ -100,10 +92,10 @@ test('a call fails at once while the node can not be reached, and when it goes a
   pair.state = 'held'
   const call = pair.call('a')
   pair.one.peerDown(asNodeId(3))
-  assert.equal(pair.timers.size, 1)
+  assert.equal(pair.time.timerCount, 1)
   pair.one.peerDown(TWO)
   await failsWith(call, /node 2 disconnected/)
-  assert.equal(pair.timers.size, 0)
+  assert.equal(pair.time.timerCount, 0)
 })
 
 test('a call that takes too long fails; its answer comes too late for anything', async () => {
@@ -111,7 +103,7 @@ test('a call that takes too long fails; its answer comes too late for anything',
   pair.two.handle(METHOD, (_from, body) => Promise.resolve(body))
   pair.state = 'held'
   const call = pair.call('a')
-  for (const due of pair.timers) due()
+  pair.time.fireNext()
   await failsWith(call, /did not respond within 100 ms/)
   pair.state = 'up'
   for (const deliver of pair.held) deliver()
@@ -154,7 +146,7 @@ test('whoever closes lets none of its calls wait', async () => {
   const calls = [pair.call('a'), pair.call('b')]
   pair.one.close()
   for (const call of calls) await failsWith(call, /this node is closing/)
-  assert.equal(pair.timers.size, 0)
+  assert.equal(pair.time.timerCount, 0)
 })
 
 test('what a process asked is not answered to the one that took its place', async () => {

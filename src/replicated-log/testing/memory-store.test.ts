@@ -34,7 +34,7 @@ function fiveRecords(): { readonly store: MemoryStore; readonly log: StoredLog }
 }
 
 const bytesOf = (log: StoredLog): number => {
-  const read = log.read({ from: log.logStart, below: log.end.offset, maxBytes: 1e6 })
+  const read = log.readNow({ from: log.logStart, below: log.end.offset, maxBytes: 1e6 })
   assert.ok(!(read instanceof Promise))
   return read.bytes
 }
@@ -106,7 +106,7 @@ test('harm makes a range unreadable until it is repaired', async () => {
   log.onDamage((found) => heard.push(found))
   log.harm(damage)
   assert.deepEqual([heard, log.damage, log.end], [[damage], damage, position(1, 6)])
-  const read = (from: number) => log.read({ from: asOffset(from), below: asOffset(6), maxBytes: 1e6 })
+  const read = (from: number) => log.readNow({ from: asOffset(from), below: asOffset(6), maxBytes: 1e6 })
   assert.equal(read(0).next, 2)
   assert.throws(() => read(3), StoreError)
   assert.equal(read(5).next, 6)
