@@ -6,9 +6,9 @@ import type { BackupProblem } from './backup-problems.ts'
 import { type BaseOptions, BaseRun } from './base-run.ts'
 import { conditionOf, listBases } from './bases.ts'
 import { beganMsOf, newBase } from './names.ts'
-import { Persisting } from './persisting.ts'
+import { StoreRetrier } from './store-retrier.ts'
 import { Pruner } from './pruner.ts'
-import { Condition } from './waiting.ts'
+import { Condition } from '../env/condition.ts'
 
 export interface BackupOptions extends Omit<BaseOptions, 'counts'> {
   /** Even where there is one. */
@@ -35,7 +35,7 @@ export class BackupRun {
   readonly #options: BackupOptions
   readonly #baseOptions: BaseOptions
   readonly #changed = new Condition()
-  readonly #persisting: Persisting
+  readonly #retrier: StoreRetrier
   /** One, or two while a new one is not complete. */
   #bases: BaseRun[] = []
   #isEnding = false
@@ -46,7 +46,7 @@ export class BackupRun {
     const { metrics, env } = options
     const counts = backupCounts(metrics)
     this.#baseOptions = { ...options, counts }
-    this.#persisting = new Persisting(env, () => counts.storeFailures.add())
+    this.#retrier = new StoreRetrier(env, () => counts.storeFailures.add())
     const behind = {
       name: 'chronik_backup_behind_seconds',
       help:
@@ -88,7 +88,7 @@ export class BackupRun {
     const startedMs = env.clock.nowMs()
     // Where the store can't be used from the start, a person must know.
     const bases = await listBases(store, name)
-    const latest = await this.#persisting.persist(() => this.#toContinue(bases.at(-1)))
+    const latest = await this.#retrier.persist(() => this.#toContinue(bases.at(-1)))
     const { base } = await this.#open(latest, { fetchTimeoutMs: FETCH_TIMEOUT_MS })
     this.#bases = [base]
     // Opening it has already started its readers.
@@ -112,7 +112,7 @@ export class BackupRun {
   async continuously(): Promise<void> {
     // Where the store can't be used from the start, a person must know.
     const bases = await listBases(this.#options.store, this.#options.name)
-    const known = await this.#persisting.persist(() => this.#known(bases))
+    const known = await this.#retrier.persist(() => this.#known(bases))
     let begun = known.next
     let current = await this.#start(known.current)
     let isDue = begun !== undefined || (this.#options.isNewBase && known.current !== undefined)
@@ -143,7 +143,7 @@ export class BackupRun {
   /** What was read is still written, and then it is over. */
   end(): void {
     this.#isEnding = true
-    this.#persisting.hurry(0)
+    this.#retrier.hurry(0)
     this.#changed.wake()
     for (const base of this.#bases) base.end()
   }
@@ -169,7 +169,7 @@ export class BackupRun {
     defaults: Pick<BaseOptions, 'fetchTimeoutMs'> = {},
   ): Promise<{ readonly base: BaseRun; readonly beganMs: number }> {
     const nowMs = this.#options.env.clock.nowMs()
-    const { persist } = this.#persisting
+    const { persist } = this.#retrier
     const opened = folder ?? (await persist(() => this.#newFolder(nowMs)))
     return {
       base: await persist(() => BaseRun.open({ ...defaults, ...this.#baseOptions }, opened)),
@@ -229,7 +229,7 @@ export class BackupRun {
       const message = 'old copies of the backup are kept despite --keep, because the newest one is incomplete'
       return env.log.warn(message, { reason: lacking.text })
     }
-    const { persist } = this.#persisting
+    const { persist } = this.#retrier
     const pruner = new Pruner({ store, name, keep, persist, isEnding: () => this.#isEnding })
     const { deleted, held } = await pruner.prune()
     this.#heldBases = held.length

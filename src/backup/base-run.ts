@@ -18,8 +18,8 @@ import { type CopiedState, LaterMetadata, metadataFrom, type MetadataSource, Sta
 import { DefaultsWatch } from './defaults-watch.ts'
 import { HeldOffsets } from './held-offsets.ts'
 import { OffsetsWatch } from './offsets-watch.ts'
-import { Persisting } from './persisting.ts'
-import { Condition } from './waiting.ts'
+import { StoreRetrier } from './store-retrier.ts'
+import { Condition } from '../env/condition.ts'
 
 /** A chunk is written so often, unless there is nothing new. */
 const INTERVAL_MS = 3_000
@@ -54,7 +54,7 @@ export class BaseRun {
   readonly #follower: BackupFollower
   readonly #defaults: DefaultsWatch
   readonly #offsets: OffsetsWatch
-  readonly #persisting: Persisting
+  readonly #retrier: StoreRetrier
   readonly #parts: StateParts
   readonly #heldOffsets = new HeldOffsets()
   /** Of what passes, and repeats while it lasts. */
@@ -84,7 +84,7 @@ export class BaseRun {
     this.#writer = writer
     this.#quietLog = new QuietLog({ ...env, intervalMs: LOG_INTERVAL_MS })
     this.#parts = new StateParts(options.sealer, env.random)
-    this.#persisting = new Persisting(env, () => counts.storeFailures.add())
+    this.#retrier = new StoreRetrier(env, () => counts.storeFailures.add())
     this.#metadataOffset = first.offset
     this.#failure.promise.catch(() => undefined)
     this.#follower = new BackupFollower({
@@ -187,7 +187,7 @@ export class BaseRun {
 
   /** What was read is still written, and `run` returns. */
   end(): void {
-    this.#persisting.hurry(LAST_MS)
+    this.#retrier.hurry(LAST_MS)
     this.#stopReading()
   }
 
@@ -235,7 +235,7 @@ export class BaseRun {
     const draft = this.#draft
     this.#draft = new ChunkDraft()
     this.#room.wake()
-    const { persist } = this.#persisting
+    const { persist } = this.#retrier
     await this.#writer.write(draft, this.#parts.give(), { upToMs, persist })
     this.#written.wake()
     counts.chunks.add()

@@ -6,7 +6,7 @@ import type { Cluster } from '../client/cluster.ts'
 import type { QuietLog } from '../env/quiet-log.ts'
 import type { BackupProblem } from './backup-problems.ts'
 import { type EncodedOffsets, encodeOffsets } from './cluster-state.ts'
-import { Condition } from './waiting.ts'
+import { Condition } from '../env/condition.ts'
 
 const OFFSETS_MS = 5_000
 /** What groups have committed is written whole, so where that is much, it is written seldom: this many bytes a second. */

@@ -1,6 +1,6 @@
 // A running link (decision 0052): the record path, and loops that discover topics, copy group offsets, and store progress and problems.
 
-import { Condition } from '../backup/waiting.ts'
+import { Condition } from '../env/condition.ts'
 import { Level } from '../base/format-level.ts'
 import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
 import { allCommitted, type CommittedOfGroup } from '../client/admin/all-offsets.ts'

@@ -5,7 +5,7 @@ import { crc32c } from '../base/crc32c.ts'
 import type { PlacedPiece } from '../backup/open-backup.ts'
 import { readRange } from '../backup/open-backup.ts'
 import { damaged, isBackupDamage } from '../backup/object-end.ts'
-import { Condition } from '../backup/waiting.ts'
+import { Condition } from '../env/condition.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
 import type { PartitionRestore } from './partition-restore.ts'
 

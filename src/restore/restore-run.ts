@@ -2,7 +2,7 @@
 // ends of their logs where it was.
 
 import type { OpenBackup } from '../backup/open-backup.ts'
-import { Persisting } from '../backup/persisting.ts'
+import { StoreRetrier } from '../backup/store-retrier.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { Env } from '../env/env.ts'
 import type { ObjectStore } from '../objects/object-store.ts'
@@ -74,7 +74,7 @@ export interface RestoreProgress {
 
 export class RestoreRun {
   readonly #options: RestoreOptions
-  readonly #persisting: Persisting
+  readonly #retrier: StoreRetrier
   readonly #aborted: AbortedAtRestore[] = []
   readonly #failures: RestoreFailure[] = []
   #round: RestoreBatch | undefined
@@ -86,7 +86,7 @@ export class RestoreRun {
 
   constructor(options: RestoreOptions) {
     this.#options = options
-    this.#persisting = new Persisting(options.env, () => undefined)
+    this.#retrier = new StoreRetrier(options.env, () => undefined)
   }
 
   get progress(): RestoreProgress {
@@ -172,7 +172,7 @@ export class RestoreRun {
   /** It fails with RestoreEnded, and can be started again. */
   end(): void {
     this.#reason = new RestoreEnded('the restore was interrupted')
-    this.#persisting.hurry(0)
+    this.#retrier.hurry(0)
     this.#round?.end(this.#reason)
   }
 
@@ -184,7 +184,7 @@ export class RestoreRun {
       memoryBytes,
       positions,
       level,
-      persist: this.#persisting.persist,
+      persist: this.#retrier.persist,
       onBytes: (bytes) => {
         this.#bytes += bytes
         if (bytes > 0) this.#delay = undefined

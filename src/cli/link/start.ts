@@ -1,6 +1,6 @@
 // `chronik link start`: runs the link, and beside it the loops for metadata and progress.
 
-import { Condition } from '../../backup/waiting.ts'
+import { Condition } from '../../env/condition.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { createLogger } from '../../env/node/logger.ts'

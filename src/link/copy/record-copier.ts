@@ -1,7 +1,7 @@
 // The record path of a link: the backup's reader fetches from the source's leaders while the restore's sender writes to the destination's.
 
 import { ClusterFollower } from '../../backup/cluster-follower.ts'
-import { Condition } from '../../backup/waiting.ts'
+import { Condition } from '../../env/condition.ts'
 import { assert } from '../../base/assert.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { BrokerConnection } from '../../client/connection.ts'

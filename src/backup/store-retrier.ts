@@ -1,4 +1,4 @@
-// A store that is away for a while is waited for: what was read stays in memory, and what was not stays in the cluster.
+// Retries the requests of a backup or a restore while the object store is unavailable. What was read stays in memory meanwhile.
 
 import type { Env } from '../env/env.ts'
 import { QuietLog } from '../env/quiet-log.ts'
@@ -7,7 +7,7 @@ import { ObjectStoreError } from '../objects/object-store.ts'
 
 const LOG_INTERVAL_MS = 60_000
 
-export class Persisting {
+export class StoreRetrier {
   readonly #env: Pick<Env, 'timers' | 'random' | 'log' | 'clock'>
   readonly #quietLog: QuietLog
   readonly #onFailure: () => void

@@ -1,6 +1,6 @@
-// Those who wait for something that others say has changed.
+// A condition variable: tasks wait for a predicate, which is evaluated again whenever another task calls `wake`.
 
-import type { Env } from '../env/env.ts'
+import type { Env } from './env.ts'
 
 export class Condition {
   #wakes = new Set<() => void>()
