@@ -26,6 +26,7 @@ import type { BackupWorld } from '../backup/backup-options.ts'
 import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
 import { withTerminalText } from '../terminal/terminal-text.ts'
+import { sleepFor } from '../../env/retry.ts'
 
 export interface Run {
   readonly code: number
@@ -129,7 +130,7 @@ async function* slowly(file: Uint8Array): AsyncGenerator<Uint8Array> {
   const length = Math.ceil(file.length / 10)
   for (let at = 0; at < file.length; at += length) {
     yield file.subarray(at, at + length)
-    await new Promise<void>((resolve) => void new NodeTimers().after(60, resolve))
+    await sleepFor(new NodeTimers(), 60)
   }
 }
 

@@ -7,12 +7,13 @@ import type { TierChange, TierState } from '../../base/tier-state.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { type CommandResult, isUndecided } from '../commands.ts'
 import type { SeenTierChange } from '../change-tiers.ts'
-import { RetryLoop, type RetryEnv } from '../../env/retry.ts'
+import type { Env } from '../../env/env.ts'
+import { RetryLoop } from '../../env/retry.ts'
 import type { MetadataView } from './metadata-view.ts'
 
 export interface MetadataTiersOptions {
   readonly controller: Pick<MetadataView, 'image' | 'changeTiers'>
-  readonly env: RetryEnv
+  readonly env: Pick<Env, 'clock' | 'timers'>
 }
 
 interface Asked {
@@ -29,7 +30,7 @@ const RETRY_MS = 500
 /** What copies, trims and deletes objects knows it as the register of tiers (`tiering/tier-register.ts`). */
 export class MetadataTiers {
   readonly #controller: MetadataTiersOptions['controller']
-  readonly #env: RetryEnv
+  readonly #env: Pick<Env, 'clock' | 'timers'>
   #asked: Asked[] = []
 
   constructor({ controller, env }: MetadataTiersOptions) {

@@ -34,7 +34,7 @@ function fiveRecords(): { readonly store: MemoryStore; readonly log: StoredLog }
 }
 
 const bytesOf = (log: StoredLog): number => {
-  const read = log.readNow({ from: log.logStart, below: log.end.offset, maxBytes: 1e6 })
+  const read = log.read({ from: log.logStart, below: log.end.offset, maxBytes: 1e6 })
   assert.ok(!(read instanceof Promise))
   return read.bytes
 }
