@@ -7,7 +7,7 @@ import { baseOffsetAt, leaderEpochAt } from '../records/batch-header.ts'
 import type { ReplicatedLog } from './replicated-log.ts'
 import { aloneIn, aloneOver } from './testing/alone.ts'
 import { opaqueBatch } from './testing/batches.ts'
-import { MemoryStore } from './testing/memory-store.ts'
+import { MemoryStore } from '../storage/testing/memory-store.ts'
 
 const id = asLogId('t-0')
 const spec = {

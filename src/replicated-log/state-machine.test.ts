@@ -10,7 +10,7 @@ import { aloneIn, aloneOver } from './testing/alone.ts'
 import { ReplicatedStateMachine, type StateDefinition } from './state-machine.ts'
 import { ReplicatedLogDouble } from './testing/double.ts'
 import { StoreError } from '../storage/store.ts'
-import { MemoryStore } from './testing/memory-store.ts'
+import { MemoryStore } from '../storage/testing/memory-store.ts'
 import { asLogId } from '../base/brand.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 

@@ -37,7 +37,7 @@ import type {
   Role,
   TransferOutcome,
 } from '../replicated-log.ts'
-import { MemoryLog } from './memory-log.ts'
+import { MemoryLog } from '../../storage/testing/memory-log.ts'
 
 /** Throws what went wrong, so that the test sees it. */
 const throwing = {

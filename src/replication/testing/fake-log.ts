@@ -7,7 +7,7 @@ import { KNOWN_LEVELS } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import { type BatchSummary, batchesIn, leaderEpochAt, summarizeBatches } from '../../records/batch-header.ts'
-import { MemoryStore, MemoryStoredLog } from '../../replicated-log/testing/memory-store.ts'
+import { MemoryStore, MemoryStoredLog } from '../../storage/testing/memory-store.ts'
 import type {
   ReadRequest,
   Snapshot,

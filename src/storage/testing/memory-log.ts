@@ -20,8 +20,8 @@ import {
   type Snapshots,
   type StoredBytes,
   StoreError,
-} from '../../storage/store.ts'
-import { MemoryTxnIndex } from '../../storage/testing/memory-txnindex.ts'
+} from '../store.ts'
+import { MemoryTxnIndex } from './memory-txnindex.ts'
 
 interface Batch {
   readonly bytes: Uint8Array

@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import { stampBatches } from '../../records/batch-header.ts'
-import { StoreError, type StoredLog } from '../../storage/store.ts'
-import { opaqueBatch } from './batches.ts'
+import { StoreError, type StoredLog } from '../store.ts'
+import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
 import { MemoryStoredLog, MemoryStore } from './memory-store.ts'
 
 const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 }

@@ -8,7 +8,7 @@ import { Level } from '../../base/format-level.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { VoterSet } from '../../base/voter-set.ts'
 import type { BatchSummary } from '../../records/batch-header.ts'
-import { positionBelow } from '../../storage/log/position-below.ts'
+import { positionBelow } from '../log/position-below.ts'
 import {
   type CreateOptions,
   type Damage,
@@ -22,8 +22,8 @@ import {
   type StoredBytes,
   type StoredLog,
   StoreError,
-} from '../../storage/store.ts'
-import { stricterTombstone } from '../../storage/journal/tombstone.ts'
+} from '../store.ts'
+import { stricterTombstone } from '../journal/tombstone.ts'
 import { MemoryLog } from './memory-log.ts'
 
 export class MemoryStore implements Store {
