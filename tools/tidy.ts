@@ -220,7 +220,7 @@ const literalSpreads = lineRule('literal-spreads', 'layout is left to the format
   /\.\.\.\{/.test(line) ? 'spreads an object literal: write its properties in place' : undefined,
 )
 
-const sleeping = /new Promise\b.*\.after\(.*\bresolve\)/
+const sleeping = /new Promise\b.*[Tt]imers\W*\.after\(.*\bresolve\)/
 const doubling = /(Ms|_MS\w*\W?|_MS\[\w+\]) \* 2 \*\* |Math\.min\(.*(\b2 \* [\w.#]*Ms\b|Ms \* 2\b)/
 /** The utility itself; the Raft core, which may not import it; and a threshold that doubles but is no delay. */
 const mayDouble = ['src/env/retry.ts', 'src/raft/election-timer.ts', 'src/peers/disk-health.ts']

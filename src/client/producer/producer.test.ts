@@ -11,7 +11,6 @@ import { ProduceError, type Produced } from './produce-batch.ts'
 import { Producer } from './producer.ts'
 import type { ProducerOptions } from './producer-options.ts'
 import { FakeBroker, type FakeBrokerOptions, type ProduceFault } from '../testing/fake-broker.ts'
-import { sleepFor } from '../../env/retry.ts'
 
 const TOPIC = 'events'
 const text = (value: string): Uint8Array => new TextEncoder().encode(value)
@@ -47,7 +46,7 @@ async function sendAll(producer: Producer, chance: Prng, simulation: Simulation,
   for (let i = 0; i < count; i++) {
     fates.push(producer.send({ topic: TOPIC, partition: i % 2, key: null, value: text(`${i}`) }).then(acked, failed))
     if (chance.chance(0.2)) {
-      await sleepFor(simulation, chance.between(0, 30))
+      await new Promise<void>((resolve) => simulation.after(chance.between(0, 30), resolve))
     }
   }
   return Promise.all(fates)

@@ -6,7 +6,7 @@ import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../../base/brand.ts'
 import type { Position } from '../../base/position.ts'
 import { stampBatches } from '../../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../store.ts'
-import { opaqueBatch } from '../../replicated-log/testing/batches.ts'
+import { testBatch } from './batches.ts'
 import { MemoryStoredLog, MemoryStore } from './memory-store.ts'
 
 const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 }
@@ -17,7 +17,7 @@ const position = (epoch: number, offset: number): Position => ({
 })
 
 function append(log: StoredLog, records: number): void {
-  const bytes = opaqueBatch(records)
+  const bytes = testBatch({ baseOffset: 0, epoch: 0, count: records })
   log.append(bytes, stampBatches(bytes, log.end.offset, log.end.epoch))
 }
 
@@ -110,7 +110,7 @@ test('harm makes a range unreadable until it is repaired', async () => {
   assert.equal(read(0).next, 2)
   assert.throws(() => read(3), StoreError)
   assert.equal(read(5).next, 6)
-  const bytes = opaqueBatch(3)
+  const bytes = testBatch({ baseOffset: 0, epoch: 0, count: 3 })
   const summary = stampBatches(bytes, asOffset(2), asLeaderEpoch(1))
   assert.equal(await log.repair(bytes, summary), 5)
   assert.equal(log.damage, undefined)
