@@ -1,6 +1,6 @@
 // The client's retry policy: which errors of a Kafka request are retried, and how soon.
 
-import { narrowJitter, retry, RetryLoop } from '../env/retry.ts'
+import { narrowJitter, retry, type RetryLoop } from '../env/retry.ts'
 import type { ErrorName } from '../protocol/error-codes.ts'
 import { isTransient, KafkaError, RequestError } from './client-error.ts'
 import type { Cluster } from './cluster.ts'

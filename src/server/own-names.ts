@@ -4,7 +4,7 @@
 import { hostPort, isAddress } from '../base/hosts.ts'
 import type { Env } from '../env/env.ts'
 import { type NetAddress, NetError, type Network } from '../env/network.ts'
-import { retry, RetryLoop } from '../env/retry.ts'
+import { retry, type RetryLoop } from '../env/retry.ts'
 
 type World = Pick<Env, 'clock' | 'timers' | 'log'>
 

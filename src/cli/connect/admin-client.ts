@@ -24,7 +24,7 @@ import { type Address, parseAddress } from '../../base/given-values.ts'
 import type { DataWorld } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import type { SecretReader } from '../options/secret.ts'
-import { retry, RetryLoop } from '../../env/retry.ts'
+import { retry, type RetryLoop } from '../../env/retry.ts'
 
 /** Status is answered from memory. */
 const HASTY_MS = 2000
