@@ -111,8 +111,9 @@ test('the first attempt that fails at or after the deadline is the last', async 
 test('a slow attempt is neither interrupted nor overlapped, and the timeout may begin at its failure', async () => {
   const slow = (time: FakeClock): Promise<void> => sleepFor(time, 100)
   assert.deepEqual(await failing({ delay: 10, timeoutMs: 50 }, slow), { began: [0], endedMs: 100 })
-  const fromFailure = await failing({ delay: 10, timeoutMs: 120, timeoutFrom: 'first-failure' }, slow)
-  assert.deepEqual(fromFailure, { began: [0, 110, 220], endedMs: 320 })
+  const fromFailure = (timeoutMs: number) => failing({ delay: 10, timeoutMs, timeoutFrom: 'first-failure' }, slow)
+  assert.deepEqual(await fromFailure(50), { began: [0, 110], endedMs: 210 })
+  assert.deepEqual(await fromFailure(120), { began: [0, 110, 220], endedMs: 320 })
 })
 
 test('progress restarts the deadline, but not the back-off', async () => {
