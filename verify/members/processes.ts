@@ -19,18 +19,23 @@ async function memberMachines(t: TestContext) {
   const raft = (machine: number) => all.at('raft', machine)
   const listening = (machine: number) => `--raft ${raft(machine)} --cluster-secret-file ${secret}`
   const join = (machine: number, through: string) => all.start(machine, `${listening(machine)} --join ${through}`)
-  return { ...all, raft, listening, join }
+  /** Also waits for the exit, which releases the data directory. */
+  const refusedJoin = async (machine: number, through: string, message: RegExp) => {
+    const node = await join(machine, through).says(message)
+    assert.notEqual((await node.ended).code, 0)
+  }
+  return { ...all, raft, listening, join, refusedJoin }
 }
 
 test('a standalone node of version 0.2.0 grows to five nodes, and shrinks to three others', options, async (t) => {
-  const { at, raft, start, listening, runOn, join } = await memberMachines(t)
+  const { at, raft, start, listening, runOn, join, refusedJoin } = await memberMachines(t)
   const old = await start(1, '', `${releasedBuild(RELEASE_0_2)}/bin/chronik`).ready()
   await runOn(1, 'topic create t --partitions 1')
   await runOn(1, 'produce t', 'a\n')
   await old.stop()
   const first = await start(1, listening(1)).ready()
   await runOn(1, 'cluster upgrade')
-  await join(2, at('kafka', 1)).says(/not the Raft port/)
+  await refusedJoin(2, at('kafka', 1), /not the Raft port/)
   const second = await join(2, raft(1)).says(/node 2, is ready/)
   const third = await join(3, raft(2)).says(/node 3, is ready/)
   await runOn(1, 'topic alter t --replication-factor 3')
@@ -52,18 +57,18 @@ test('a standalone node of version 0.2.0 grows to five nodes, and shrinks to thr
 })
 
 test('a cluster that version 0.2.0 formed refuses joins until its upgrade', options, async (t) => {
-  const { raft, start, listening, runOn, join } = await memberMachines(t)
+  const { raft, start, listening, runOn, join, refusedJoin } = await memberMachines(t)
   const peers = [1, 2, 3].map((id) => `${id}@${raft(id)}`).join()
   const founder = (id: number, program?: string) =>
     start(id, `--node-id ${id} --peers ${peers} ${listening(id)}`, program).ready()
   const program = `${releasedBuild(RELEASE_0_2)}/bin/chronik`
   const old = await Promise.all([1, 2, 3].map((id) => founder(id, program)))
-  await join(4, raft(1)).says(/runs a version of Chronik that nodes cannot join/)
+  await refusedJoin(4, raft(1), /runs a version of Chronik that nodes cannot join/)
   for (const [i, node] of old.entries()) {
     await node.stop()
     await founder(i + 1)
   }
-  await join(4, raft(1)).says(/at feature level 6.*chronik cluster upgrade/)
+  await refusedJoin(4, raft(1), /at feature level 6.*chronik cluster upgrade/)
   await runOn(1, 'cluster upgrade')
   await join(4, raft(1)).says(/node 4, is ready/)
 })
