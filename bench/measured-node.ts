@@ -4,10 +4,11 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { Cluster } from '../src/client/cluster.ts'
+import type { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
 import { ended } from '../src/chaos/processes/process.ts'
 import type { Asked, Spent, Told, Turns } from './metrics-node.ts'
+import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 
 export interface MeasuredNodeOptions {
   /** HTTP has the next one. */
@@ -80,14 +81,8 @@ export class MeasuredNode {
   }
 }
 
-export async function withCluster(kafkaPort: number, use: (cluster: Cluster) => Promise<unknown>): Promise<void> {
-  const bootstrap = [{ host: '127.0.0.1', port: kafkaPort }]
-  const cluster = new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: 60_000 })
-  try {
-    await use(cluster)
-  } finally {
-    cluster.close()
-  }
+export function withCluster<T>(kafkaPort: number, use: (cluster: Cluster) => Promise<T>): Promise<T> {
+  return withClusterAt(nodeEnv(), `127.0.0.1:${kafkaPort}`, use, { requestTimeoutMs: 60_000 })
 }
 
 export const turnsText = ({ longestMs, count, overFiveMs }: Turns): string =>

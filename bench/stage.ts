@@ -5,9 +5,9 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { waitFor } from '../harness/wait.ts'
 import { createTopic } from '../src/client/admin/topics.ts'
-import { Cluster } from '../src/client/cluster.ts'
+import type { Cluster } from '../src/client/cluster.ts'
 import { nodeEnv } from '../src/env/node/node-env.ts'
-import { addressesOf } from '../src/chaos/clients/addresses.ts'
+import { withClusterAt } from '../src/chaos/clients/addresses.ts'
 import { sleep } from '../src/chaos/processes/process.ts'
 import type { FigureName, Figures } from './figures.ts'
 import { sampleProcess } from './machine.ts'
@@ -95,14 +95,8 @@ export class Stage {
     })
   }
 
-  async withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T> {
-    const bootstrap = addressesOf(this.bootstrap)
-    const cluster = new Cluster(nodeEnv(), { bootstrap, requestTimeoutMs: 120_000 })
-    try {
-      return await use(cluster)
-    } finally {
-      cluster.close()
-    }
+  withCluster<T>(use: (cluster: Cluster) => Promise<T>): Promise<T> {
+    return withClusterAt(nodeEnv(), this.bootstrap, use, { requestTimeoutMs: 120_000 })
   }
 
   /** What the servers spend while `act` runs, and the most memory that they have had so far. */

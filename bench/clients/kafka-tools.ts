@@ -1,9 +1,9 @@
 // Kafka's own measuring tools, as they come in its jars: ProducerPerformance, ConsumerPerformance and EndToEndLatency.
 
-import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
+import { Program } from '../../harness/program.ts'
 import { kafkaClassPath } from '../../harness/install/provide.ts'
-import { ended, runOk } from '../../src/chaos/processes/process.ts'
+import { runOk } from '../../src/chaos/processes/process.ts'
 import type { MeasuredAccess } from '../systems/secured.ts'
 
 export interface Produce {
@@ -36,16 +36,13 @@ function producing(what: Produce, records: number): string[] {
 
 /** Sends for so long, and is then killed. */
 export async function produceFor(what: Produce, seconds: number): Promise<void> {
-  const child = spawn('java', producing(what, 2_000_000_000), {
-    stdio: ['ignore', 'pipe', 'inherit'],
-    timeout: (seconds + SILENT_SECONDS_MAX) * 1000,
-  })
+  const timeout = (seconds + SILENT_SECONDS_MAX) * 1000
+  const producer = new Program('java', producing(what, 2_000_000_000), { echo: true, timeout })
   let reports = 0
-  for await (const line of createInterface({ input: child.stdout })) {
+  for await (const line of createInterface({ input: producer.child.stdout! })) {
     if (line.includes('records/sec') && ++reports >= seconds) break // one each second
   }
-  child.kill('SIGKILL')
-  await ended(child)
+  await producer.kill()
   if (reports === 0) throw new Error('ProducerPerformance sent nothing')
 }
 

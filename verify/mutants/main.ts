@@ -11,12 +11,11 @@
 // `--since` selects the mutants that begin on a line that has changed since the commit. `--sample` tries only N of the selected
 // mutants, drawn by `--sample-seed`. `--prune` runs nothing, and drops the mutants that no longer exist from `killers-*.txt`.
 
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { cp, mkdir, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
+import { Program, userEnvironment } from '../../harness/program.ts'
 import { ROOT } from '../../harness/paths.ts'
 import { commandLine } from '../../harness/command-line.ts'
 import { linesChangedSince } from './changed-lines.ts'
@@ -178,22 +177,12 @@ async function run(
   },
 ): Promise<{ readonly output: string; readonly passed: boolean; readonly ended: boolean }> {
   const command = ['-c', 'ulimit -t "$0"; exec "$@"', String(Math.ceil(limits.timeoutMs / 1000))]
-  const child = spawn('sh', [...command, process.execPath, ...args], {
-    cwd: tree,
-    stdio: ['ignore', 'pipe', 'pipe'],
-    env: { ...process.env, ...limits.environment, NODE_COMPILE_CACHE: join(tree, '..', 'cache') },
-  })
-  let output = ''
-  const take = (chunk: Buffer): void => {
-    output += chunk.toString()
-    if (limits.enough?.test(output) === true) child.kill('SIGKILL')
-  }
-  child.stdout.on('data', take)
-  child.stderr.on('data', take)
-  const timer = setTimeout(() => child.kill('SIGKILL'), WAITING_FACTOR * limits.timeoutMs)
-  const [code] = (await once(child, 'close')) as [number | null]
-  clearTimeout(timer)
-  return { output, passed: code === 0, ended: code !== null }
+  const env = userEnvironment({ ...limits.environment, NODE_COMPILE_CACHE: join(tree, '..', 'cache') })
+  const tests = new Program('sh', [...command, process.execPath, ...args], { cwd: tree, env })
+  tests.child.stdout?.on('data', () => limits.enough?.test(tests.output) === true && tests.signal('SIGKILL'))
+  await tests.killUnless(tests.ended, WAITING_FACTOR * limits.timeoutMs)
+  const { code } = await tests.ended
+  return { output: tests.output, passed: code === 0, ended: code !== null }
 }
 
 function report({ mutant, outcome, failure, seconds }: Verdict): void {

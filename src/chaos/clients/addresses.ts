@@ -2,7 +2,7 @@
 
 import { parseAddresses, type Address } from '../../base/given-values.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
-import { Cluster } from '../../client/cluster.ts'
+import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
 
 export function addressesOf(bootstrap: string): Address[] {
   return parseAddresses(bootstrap, 'the nodes to ask')
@@ -13,8 +13,9 @@ export async function withClusterAt<T>(
   env: ClientEnv,
   bootstrap: string,
   use: (cluster: Cluster) => Promise<T>,
+  options: Partial<ClusterOptions> = {},
 ): Promise<T> {
-  const cluster = new Cluster(env, { bootstrap: addressesOf(bootstrap) })
+  const cluster = new Cluster(env, { ...options, bootstrap: addressesOf(bootstrap) })
   try {
     return await use(cluster)
   } finally {
