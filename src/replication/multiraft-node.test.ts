@@ -345,6 +345,13 @@ test('a node that stops waits for a successor, unless all others that are up sto
   }
 })
 
+test('a leader that must be healed transfers its leadership', async () => {
+  const cluster = await ScriptedCluster.start()
+  const group = await cluster.leading()
+  group.needSnapshot()
+  await cluster.until(() => cluster.peer(2).count('timeout-now') > 0, 2_500)
+})
+
 test('a damaged replica is healed from its leader', async () => {
   const cluster = await ScriptedCluster.start()
   const group = await cluster.open(GROUP, [2, 1, 3])

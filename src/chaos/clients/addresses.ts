@@ -2,7 +2,7 @@
 
 import { parseAddresses, type Address } from '../../base/given-values.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
-import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
+import { Cluster, type BootstrapOptions } from '../../client/cluster.ts'
 
 export function addressesOf(bootstrap: string): Address[] {
   return parseAddresses(bootstrap, 'the nodes to ask')
@@ -13,7 +13,7 @@ export async function withClusterAt<T>(
   env: ClientEnv,
   bootstrap: string,
   use: (cluster: Cluster) => Promise<T>,
-  options: Partial<ClusterOptions> = {},
+  options: Partial<BootstrapOptions> = {},
 ): Promise<T> {
   const cluster = new Cluster(env, { ...options, bootstrap: addressesOf(bootstrap) })
   try {

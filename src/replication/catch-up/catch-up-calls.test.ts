@@ -63,6 +63,24 @@ test('CATCH_UP_CREDIT', async () => {
   ])
 })
 
+test('a permit that is released unused returns its credit', async () => {
+  const time = new FakeClock()
+  const env = { clock: time, timers: time }
+  const throttle = new CatchUpThrottle({
+    env,
+    calls: loopback().calls,
+    grantsCredit: () => true,
+    failed: (what) => assert.fail(what),
+  })
+  const acquire = () => throttle.acquire(four, { ...UNTHROTTLED, follower: true }, retry)
+  const retry = (): void => {}
+  await time.advance(1_000)
+  assert.equal(acquire(), undefined)
+  await time.advance(1)
+  for (let i = 0; i < 1_000; i++) (acquire() ?? assert.fail(`no credit for permit ${i}`)).release()
+  throttle.close()
+})
+
 test('VERIFY_REMOTE', async () => {
   const { calls, sent } = loopback()
   const range = { from: asOffset(7), to: asOffset(2 ** 40) }

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runOk } from '../../../src/chaos/processes/process.ts'
 import { scenarios } from '../../../src/chaos/scenarios.ts'
-import { BUGS } from '../../sim/world/bug.ts'
+import { BUGS } from '../../sim/profiles.ts'
 import { plantedBugs } from './planted.ts'
 
 test('every bug names a chaos scenario, or a bug of the simulator', () => {
