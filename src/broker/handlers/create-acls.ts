@@ -5,25 +5,19 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createAcls } from '../../protocol/messages/create-acls.ts'
 import { ruleText } from '../../security/acl-binding.ts'
 import { ruleHost } from '../../security/rule-host.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
 import { hasAccessControl, NO_ACCESS_CONTROL } from './acl-requests.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 
 type Request = RequestOf<typeof createAcls>
 type Response = ResponseInputOf<typeof createAcls>
 
-export class CreateAclsHandler implements ApiHandler<Request, Response> {
+export class CreateAclsHandler extends BrokerHandler<Request, Response> {
   readonly notes = 'A principal that does not have the form `Type:name` is rejected.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    if (!hasAccessControl(this.#services)) {
+    if (!hasAccessControl(this.services)) {
       return refused(request, ErrorCode.SECURITY_DISABLED, NO_ACCESS_CONTROL)
     }
     const rules = request.creations.map(({ resourcePatternType, permissionType, ...rule }) => ({
@@ -32,9 +26,9 @@ export class CreateAclsHandler implements ApiHandler<Request, Response> {
       patternType: resourcePatternType,
       permission: permissionType,
     }))
-    const results = await this.#services.controller.createAccessRules(rules)
+    const results = await this.services.controller.createAccessRules(rules)
     const asked = rules.map((rule, i) => [ruleText(rule), results[i]?.errorCode] as const)
-    logChange(this.#services, context, 'aclsCreated', asked)
+    logChange(this.services, context, 'aclsCreated', asked)
     return { throttleTimeMs: 0, results }
   }
 

@@ -5,9 +5,8 @@ import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { createPartitions } from '../../protocol/messages/create-partitions.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 import { forAllowed } from './allowed.ts'
 import { untilOpen } from './until-open.ts'
@@ -18,17 +17,12 @@ type Response = ResponseInputOf<typeof createPartitions>
 /** Clients before don't know that a quota may refuse. */
 const REFUSABLE_SINCE = 3
 
-export class CreatePartitionsHandler implements ApiHandler<Request, Response> {
+export class CreatePartitionsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Manual assignments and `validateOnly` are supported. The response is sent once the new partitions are usable.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const { authorizer, controller } = this.#services
+    const { authorizer, controller } = this.services
     const { topics, timeoutMs, validateOnly } = request
     const { alter } = AclOperation
     const results = await forAllowed(topics, {
@@ -50,8 +44,8 @@ export class CreatePartitionsHandler implements ApiHandler<Request, Response> {
     if (!validateOnly) {
       const totals = new Map(topics.map(({ name, count }) => [name, count]))
       const asked = results.map(({ name, errorCode }) => [`${name} to ${totals.get(name)}`, errorCode] as const)
-      logChange(this.#services, context, 'partitionsAdded', asked)
-      await untilOpen(this.#services, names, timeoutMs)
+      logChange(this.services, context, 'partitionsAdded', asked)
+      await untilOpen(this.services, names, timeoutMs)
     }
     return {
       throttleTimeMs: 0,

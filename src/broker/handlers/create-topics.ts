@@ -9,9 +9,8 @@ import type { createTopics } from '../../protocol/messages/create-topics.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 import { forAllowed } from './allowed.ts'
 import { untilOpen } from './until-open.ts'
@@ -26,19 +25,14 @@ const STEPS_PER_TOPIC = 0.2
 /** Clients before don't know that a quota may refuse. */
 const REFUSABLE_SINCE = 6
 
-export class CreateTopicsHandler implements ApiHandler<Request, Response> {
+export class CreateTopicsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Partition counts, replication factors, manual assignments, configs and `validateOnly` are supported. The ' +
     'CreateTopics response is sent once the topics are usable. CreateTopics returns a timeout only if it is unknown ' +
     'whether the topics were created.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const { authorizer, controller } = this.#services
+    const { authorizer, controller } = this.services
     const { topics, timeoutMs, validateOnly } = request
     const { create } = AclOperation
     const anyName = allowsOnCluster(quietly(authorizer), context, create)
@@ -58,11 +52,11 @@ export class CreateTopicsHandler implements ApiHandler<Request, Response> {
     const names = created.map(({ name }) => name)
     if (!validateOnly) {
       const asked = results.map(({ name, errorCode }) => [name, errorCode] as const)
-      logChange(this.#services, context, 'topicsCreated', asked)
-      await untilOpen(this.#services, names, timeoutMs)
+      logChange(this.services, context, 'topicsCreated', asked)
+      await untilOpen(this.services, names, timeoutMs)
     }
     const answers: TopicAnswer[] = []
-    const turns = new Turns(this.#services.env.timers)
+    const turns = new Turns(this.services.env.timers)
     for (const result of results) {
       await turns.take(STEPS_PER_TOPIC)
       answers.push(this.#answer(context, result))
@@ -72,7 +66,7 @@ export class CreateTopicsHandler implements ApiHandler<Request, Response> {
 
   #mayCreate({ charge, version }: RequestContext, { numPartitions, assignments }: Request['topics'][number]): boolean {
     const given = Math.max(numPartitions, assignments.length)
-    const partitions = given > 0 ? given : this.#services.config['num.partitions']
+    const partitions = given > 0 ? given : this.services.config['num.partitions']
     return charge?.mayChange(partitions, { refusable: version >= REFUSABLE_SINCE }) !== false
   }
 
@@ -81,7 +75,7 @@ export class CreateTopicsHandler implements ApiHandler<Request, Response> {
   }
 
   #answer(context: RequestContext, result: CreateTopicResult): TopicAnswer {
-    const { authorizer, controller } = this.#services
+    const { authorizer, controller } = this.services
     const { name, topicId, errorCode } = result
     const { describeConfigs } = AclOperation
     const ok = errorCode === ErrorCode.NONE

@@ -4,30 +4,24 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteAcls } from '../../protocol/messages/delete-acls.ts'
 import { ruleText } from '../../security/acl-binding.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
 import { hasAccessControl, NO_ACCESS_CONTROL, ruleFilter } from './acl-requests.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 
 type Request = RequestOf<typeof deleteAcls>
 type Response = ResponseInputOf<typeof deleteAcls>
 
-export class DeleteAclsHandler implements ApiHandler<Request, Response> {
+export class DeleteAclsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'A request that matches thousands of ACLs deletes them in several steps. If one step of an ACL deletion fails, the ' +
     'response reports that error for the affected filter.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    if (!hasAccessControl(this.#services)) {
+    if (!hasAccessControl(this.services)) {
       return refused(request, ErrorCode.SECURITY_DISABLED, NO_ACCESS_CONTROL)
     }
-    const { controller } = this.#services
+    const { controller } = this.services
     const filters = request.filters.map(ruleFilter)
     const results = await controller.deleteAccessRules(filters)
     // After a timeout only the filter is known, not the ACLs that it matched.
@@ -35,7 +29,7 @@ export class DeleteAclsHandler implements ApiHandler<Request, Response> {
       const texts = errorCode === ErrorCode.NONE ? rules.map(ruleText) : [JSON.stringify(filters[i])]
       return texts.map((text) => [text, errorCode] as const)
     })
-    logChange(this.#services, context, 'aclsDeleted', asked)
+    logChange(this.services, context, 'aclsDeleted', asked)
     return {
       throttleTimeMs: 0,
       filterResults: results.map(({ errorCode, errorMessage, rules }) => ({

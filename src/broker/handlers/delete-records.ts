@@ -5,9 +5,8 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { deleteRecords } from '../../protocol/messages/delete-records.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { findPartition, type AskedPartition } from './find-partition.ts'
 import { type AuditedItem, logChange } from './log-change.ts'
 import { localWaitMs, withTimeout } from './with-timeout.ts'
@@ -21,16 +20,11 @@ interface Deletion {
   readonly changes: readonly AuditedItem[]
 }
 
-export class DeleteRecordsHandler implements ApiHandler<Request, Response> {
+export class DeleteRecordsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The DeleteRecords response is sent when a majority of the replicas has the new log start offset, or after ' +
     '`timeoutMs`. With one replica there is no follower to wait for, so DeleteRecords succeeds even with a timeout of 0. ' +
     'In a DeleteRecords request, offset -1 means the high watermark.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const deletions: Promise<Deletion>[] = []
@@ -42,7 +36,7 @@ export class DeleteRecordsHandler implements ApiHandler<Request, Response> {
           const deletion = this.#delete(context, of, offset)
           deletions.push(deletion)
           return withTimeout(
-            this.#services.deadlines,
+            this.services.deadlines,
             this.#hasFollowers(of) ? request.timeoutMs : localWaitMs(request.timeoutMs),
             deletion.then(({ answer }) => answer),
             () => refused(index, ErrorCode.REQUEST_TIMED_OUT),
@@ -53,7 +47,7 @@ export class DeleteRecordsHandler implements ApiHandler<Request, Response> {
     // A deletion goes on after the client's timeout, and is audited when it ends. One that throws is reported with the response.
     void Promise.allSettled(deletions).then((ends) => {
       const changes = ends.flatMap((end) => (end.status === 'fulfilled' ? end.value.changes : []))
-      logChange(this.#services, context, 'recordsDeleted', changes)
+      logChange(this.services, context, 'recordsDeleted', changes)
     })
     return { throttleTimeMs: 0, topics: await Promise.all(topics) }
   }
@@ -69,16 +63,16 @@ export class DeleteRecordsHandler implements ApiHandler<Request, Response> {
   }
 
   #hasFollowers({ topic, index }: AskedPartition): boolean {
-    const replicas = this.#services.controller.image.topics.get(topic)?.partitions[index]?.replicas
+    const replicas = this.services.controller.image.topics.get(topic)?.partitions[index]?.replicas
     return replicas !== undefined && replicas.length > 1
   }
 
   async #delete(context: RequestContext, of: AskedPartition, offset: number): Promise<Deletion> {
     const { topic, index } = of
-    const partition = findPartition(this.#services, context, AclOperation.delete, of)
+    const partition = findPartition(this.services, context, AclOperation.delete, of)
     if (typeof partition === 'number') return { answer: refused(index, partition), changes: [] }
     // The state that an internal topic holds is not a user's to delete.
-    if (this.#services.controller.image.topics.get(topic)?.isInternal === true) {
+    if (this.services.controller.image.topics.get(topic)?.isInternal === true) {
       return { answer: refused(index, ErrorCode.INVALID_TOPIC_EXCEPTION), changes: [] }
     }
     const before = partition.log.logStart

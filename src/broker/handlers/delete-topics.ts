@@ -8,9 +8,8 @@ import type { deleteTopics } from '../../protocol/messages/delete-topics.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 import { forAllowed } from './allowed.ts'
 
@@ -22,26 +21,21 @@ const DISABLED_SINCE = 3
 /** Nor, before, that a quota may refuse. */
 const REFUSABLE_SINCE = 5
 
-export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
+export class DeleteTopicsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The response is sent when the deletion is committed; the files are removed afterwards. Deleting a topic does not ' +
     'wait for unreachable replicas. If a majority of the replicas of a deleted partition can reach each other but not ' +
     'the controller, their leader keeps acknowledging records that are produced by topic name (Produce versions 3–12), ' +
     'even if a new topic has taken that name.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const ambiguous = request.topics.some(({ name, topicId }) => (name === null) === (topicId === ZERO_UUID))
     if (context.version >= 6 && ambiguous) return this.failed(request, ErrorCode.INVALID_REQUEST)
-    if (!this.#services.config['delete.topic.enable']) {
+    if (!this.services.config['delete.topic.enable']) {
       const disabled = context.version >= DISABLED_SINCE
       return this.failed(request, disabled ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST)
     }
-    const { authorizer, controller } = this.#services
+    const { authorizer, controller } = this.services
     const anyTopic = allowsOnCluster(quietly(authorizer), context, AclOperation.delete)
     const keys = keysOf(context, request)
     // Who may delete a topic may have heard of it before this node has.
@@ -54,7 +48,7 @@ export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
       act: (allowed) => controller.deleteTopics(allowed),
     })
     const asked = results.map(({ name, topicId, errorCode }) => [name ?? topicId, errorCode] as const)
-    logChange(this.#services, context, 'topicsDeleted', asked)
+    logChange(this.services, context, 'topicsDeleted', asked)
     return {
       throttleTimeMs: 0,
       responses: results.map(({ name, topicId, errorCode, errorMessage }) => ({
@@ -74,7 +68,7 @@ export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
   }
 
   #topicOf(key: TopicKey): TopicImage | undefined {
-    const { image } = this.#services.controller
+    const { image } = this.services.controller
     return key.id === undefined ? image.topics.get(key.name) : image.topicsById.get(key.id)
   }
 
@@ -83,7 +77,7 @@ export class DeleteTopicsHandler implements ApiHandler<Request, Response> {
    * controller it may exist by then, and it asks nobody for rights.
    */
   #refusalOf(context: RequestContext, key: TopicKey): DeleteTopicResult | undefined {
-    const { authorizer } = this.#services
+    const { authorizer } = this.services
     const byId = key.id !== undefined
     const topic = this.#topicOf(key)
     const name = byId ? topic?.name : key.name

@@ -4,31 +4,25 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
 import { type AclBinding, filterProblem } from '../../security/acl-binding.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
 import { hasAccessControl, NO_ACCESS_CONTROL, ruleFilter } from './acl-requests.ts'
+import { BrokerHandler } from './broker-handler.ts'
 
 type Request = RequestOf<typeof describeAcls>
 type Response = ResponseInputOf<typeof describeAcls>
 type Resource = Response['resources'][number]
 
-export class DescribeAclsHandler implements ApiHandler<Request, Response> {
+export class DescribeAclsHandler extends BrokerHandler<Request, Response> {
   readonly notes = 'ACLs for two-phase commit are stored, but no operation checks them.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(_context: RequestContext, request: Request): Response {
-    if (!hasAccessControl(this.#services)) {
+    if (!hasAccessControl(this.services)) {
       return refused(ErrorCode.SECURITY_DISABLED, NO_ACCESS_CONTROL)
     }
     const filter = ruleFilter(request)
     const problem = filterProblem(filter)
     if (problem !== undefined) return refused(ErrorCode.INVALID_REQUEST, `${problem}.`)
-    const { accessRules } = this.#services.controller.image
+    const { accessRules } = this.services.controller.image
     const resources = byResource(accessRules.matching(filter))
     return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null, resources }
   }

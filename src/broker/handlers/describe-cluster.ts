@@ -4,9 +4,8 @@ import { asNodeId } from '../../base/brand.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeCluster } from '../../protocol/messages/describe-cluster.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { operationsOnCluster } from './cluster-operations.ts'
 
 type Request = RequestOf<typeof describeCluster>
@@ -15,16 +14,11 @@ type Response = ResponseInputOf<typeof describeCluster>
 const BROKERS = 1
 const CONTROLLERS = 2
 
-export class DescribeClusterHandler implements ApiHandler<Request, Response> {
+export class DescribeClusterHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Nodes that are down are listed as fenced (version 2). The controller endpoint type ' +
     '(2, KIP-919) is not supported, because every node is both broker and controller. A Chronik-specific tagged field ' +
     '(10000) names the machine of a shard.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: Request): Response {
     const { endpointType } = request
@@ -35,7 +29,7 @@ export class DescribeClusterHandler implements ApiHandler<Request, Response> {
         `endpoint type ${endpointType} was requested, but this listener is a broker endpoint (${BROKERS})`,
       )
     }
-    const { cluster, controller } = this.#services
+    const { cluster, controller } = this.services
     const nodes = cluster.nodes(context.listener)
     const shown = request.includeFencedBrokers ? cluster.registered(context.listener) : nodes
     const { controllerId } = cluster
@@ -54,7 +48,7 @@ export class DescribeClusterHandler implements ApiHandler<Request, Response> {
         machine: controller.image.members.get(asNodeId(nodeId))?.machine ?? null,
       })),
       clusterAuthorizedOperations: operationsOnCluster(
-        this.#services.authorizer,
+        this.services.authorizer,
         context,
         request.includeClusterAuthorizedOperations,
       ),

@@ -14,9 +14,8 @@ import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { configRefusal } from './config-rights.ts'
 
 type Request = RequestOf<typeof describeConfigs>
@@ -29,15 +28,10 @@ interface Refusal {
   readonly message: string
 }
 
-export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
+export class DescribeConfigsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'DescribeConfigs describes topics, groups, the responding broker (by its id) and the cluster-wide defaults (by an empty ' +
     'name), with synonyms and documentation. Loggers and client metrics have no configs.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: Request): Response {
     return {
@@ -62,7 +56,7 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
   }
 
   #describe(context: RequestContext, resource: Asked): DescribedConfig[] | Refusal {
-    const { authorizer } = this.#services
+    const { authorizer } = this.services
     const error = configRefusal(authorizer, context, AclOperation.describeConfigs, resource)
     if (error !== undefined) return { error, message: errorMessage(error) ?? '' }
     const { resourceType, resourceName, configurationKeys } = resource
@@ -77,7 +71,7 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
   }
 
   #describeTopic(name: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
-    const { controller } = this.#services
+    const { controller } = this.services
     const problem = topicNameProblem(name)
     if (problem !== undefined) return { error: ErrorCode.INVALID_TOPIC_EXCEPTION, message: problem }
     const topic = controller.image.topics.get(name)
@@ -89,14 +83,14 @@ export class DescribeConfigsHandler implements ApiHandler<Request, Response> {
 
   #describeGroup(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
     if (id === '') return { error: ErrorCode.INVALID_REQUEST, message: 'The group id is empty.' }
-    const { controller } = this.#services
+    const { controller } = this.services
     const group = controller.image.groupConfigs.get(id) ?? new Map<string, string>()
     const layers = { ...controller.brokerConfigLayers(), group }
     return describeGroupConfigs(layers, controller.brokerConfigs(), names)
   }
 
   #describeBroker(id: string, names: readonly string[] | undefined): DescribedConfig[] | Refusal {
-    const { controller, cluster } = this.#services
+    const { controller, cluster } = this.services
     const described = describeBrokerConfigs(controller.brokerConfigLayers(), names)
     // '' stands for what was set for all brokers at once.
     if (id === '') {

@@ -1,13 +1,12 @@
 // DescribeLogDirs: the bytes that partitions take on this node (KIP-113), the size of its disk and the room that is left there (KIP-827).
 
 import { DiskError, type Disk } from '../../env/disk.ts'
+import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
-import type { Partition } from '../../partition/partition.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 
 type Request = RequestOf<typeof describeLogDirs>
 type Response = ResponseInputOf<typeof describeLogDirs>
@@ -26,18 +25,13 @@ async function spaceOf(
   }
 }
 
-export class DescribeLogDirsHandler implements ApiHandler<Request, Response> {
+export class DescribeLogDirsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     "A node has one log directory, so replicas do not move between directories. A partition's data in " +
     'tiered storage is reported in a Chronik-specific tagged field (10000), which other clients ignore.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(_context: RequestContext, request: Request): Promise<Response> {
-    const { env, config } = this.#services
+    const { env, config } = this.services
     const logDir = config['log.dirs']
     const space = await spaceOf(env.disk, logDir)
     return {
@@ -53,7 +47,7 @@ export class DescribeLogDirsHandler implements ApiHandler<Request, Response> {
 
   #topics(request: Request): TopicAnswer[] {
     const topics = new Map<string, TopicAnswer['partitions'][number][]>()
-    const { tiers } = this.#services.controller.image
+    const { tiers } = this.services.controller.image
     for (const { topic, index, log } of this.#asked(request)) {
       const tier = tiers.get(log.id)
       const described = topics.get(topic) ?? []
@@ -71,7 +65,7 @@ export class DescribeLogDirsHandler implements ApiHandler<Request, Response> {
 
   /** Those on this node; of a few, nobody looks at all the others. */
   *#asked({ topics }: Request): Iterable<Partition> {
-    const { partitions } = this.#services
+    const { partitions } = this.services
     if (topics === null) yield* partitions.all()
     for (const { topic, partitions: indexes } of topics ?? []) {
       for (const index of new Set(indexes)) {

@@ -8,9 +8,8 @@ import type { describeProducers } from '../../protocol/messages/describe-produce
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import type { Requester } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { findPartition } from './find-partition.ts'
 
 type Request = RequestOf<typeof describeProducers>
@@ -20,18 +19,13 @@ type PartitionAnswer = Response['topics'][number]['partitions'][number]
 /** So many producers take as long to describe as a whole turn may. */
 const PRODUCERS_PER_TURN = 1_000
 
-export class DescribeProducersHandler implements ApiHandler<Request, Response> {
+export class DescribeProducersHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Any replica of a partition can answer DescribeProducers, from its own log. The last timestamp of a producer is the ' +
     'time when its last batch reached the node.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
-    const turns = new Turns(this.#services.env.timers)
+    const turns = new Turns(this.services.env.timers)
     const topics: Response['topics'][number][] = []
     for (const { name, partitionIndexes } of request.topics) {
       const partitions: PartitionAnswer[] = []
@@ -57,7 +51,7 @@ export class DescribeProducersHandler implements ApiHandler<Request, Response> {
 
   #describe(requester: Requester, topic: string, index: number): PartitionAnswer {
     const name = { topic, topicId: ZERO_UUID, index }
-    const partition = findPartition(this.#services, requester, AclOperation.read, name)
+    const partition = findPartition(this.services, requester, AclOperation.read, name)
     if (typeof partition === 'number') return refused(index, partition)
     const { isLoaded, state } = partition.producers
     // They are being read from its log: the client comes again.

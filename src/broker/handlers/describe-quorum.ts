@@ -6,9 +6,8 @@ import { ErrorCode, errorMessage } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeQuorum } from '../../protocol/messages/describe-quorum.ts'
 import type { QuorumDescription } from '../../replicated-log/replicated-log.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 
 type Request = RequestOf<typeof describeQuorum>
 type Response = ResponseInputOf<typeof describeQuorum>
@@ -16,17 +15,12 @@ type PartitionAnswer = Response['topics'][number]['partitions'][number]
 
 const LISTENER = 'RAFT'
 
-export class DescribeQuorumHandler implements ApiHandler<Request, Response> {
+export class DescribeQuorumHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'DescribeQuorum describes only the metadata log, as in Kafka. Nodes that are not metadata voters are its observers.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(_context: RequestContext, request: Request): Promise<Response> {
-    const quorum = await this.#services.host.describeQuorum(METADATA_LOG_ID)
+    const quorum = await this.services.host.describeQuorum(METADATA_LOG_ID)
     const topics = request.topics.map(({ topicName, partitions }) => ({
       topicName,
       partitions: partitions.map(({ partitionIndex }) => {
@@ -45,7 +39,7 @@ export class DescribeQuorumHandler implements ApiHandler<Request, Response> {
   }
 
   #nodes(quorum: QuorumDescription | undefined): NonNullable<Response['nodes']> {
-    const { brokers } = this.#services.controller.image
+    const { brokers } = this.services.controller.image
     return (quorum?.voters ?? []).map(({ nodeId }) => {
       const raft = brokers.get(String(nodeId))?.raft ?? null
       const address = raft === null ? undefined : parseHostPort(raft)

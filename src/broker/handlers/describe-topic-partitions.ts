@@ -8,9 +8,8 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations } from '../../security/authorized-operations.ts'
 import { quietly } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { describePartition } from './topic-description.ts'
 
 type Request = RequestOf<typeof describeTopicPartitions>
@@ -20,15 +19,10 @@ type TopicAnswer = Response['topics'][number]
 /** Kafka's `max.request.partition.size.limit`. */
 const PARTITIONS_MAX = 2000
 
-export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Response> {
+export class DescribeTopicPartitionsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'A DescribeTopicPartitions response has 1 to 2000 partitions and a cursor for the next page. Eligible leader ' +
     'replicas (ELR) are not used.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: Request): Response {
     const { cursor } = request
@@ -41,7 +35,7 @@ export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Respo
       }
     }
     const limit = Math.max(1, Math.min(PARTITIONS_MAX, request.responsePartitionLimit))
-    const own = this.#services.authorizer
+    const own = this.services.authorizer
     const authorizer = all ? quietly(own) : own
     const { describe } = AclOperation
     const names: string[] = []
@@ -61,7 +55,7 @@ export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Respo
       topics.push(topic)
       left -= topic.partitions.length
       const next = from + topic.partitions.length
-      const total = this.#services.controller.image.topics.get(name)?.partitions.length ?? 0
+      const total = this.services.controller.image.topics.get(name)?.partitions.length ?? 0
       if (next < total) return pageUpTo({ topicName: name, partitionIndex: next })
     }
     return pageUpTo(null)
@@ -76,14 +70,14 @@ export class DescribeTopicPartitionsHandler implements ApiHandler<Request, Respo
 
   /** From the cursor on, in order; all topics where none is named. */
   #names(request: Request): string[] {
-    const { topics } = this.#services.controller.image
+    const { topics } = this.services.controller.image
     const asked = request.topics.length === 0 ? topics.keys() : request.topics.map(({ name }) => name)
     const from = request.cursor?.topicName ?? ''
     return [...new Set(asked)].filter((name) => name >= from).toSorted(byCodeUnit)
   }
 
   #topic(context: RequestContext, name: string, part: { readonly from: number; readonly count: number }): TopicAnswer {
-    const { authorizer, controller, cluster } = this.#services
+    const { authorizer, controller, cluster } = this.services
     const topic = controller.image.topics.get(name)
     if (topic === undefined) {
       const impossible = topicNameProblem(name) !== undefined

@@ -6,9 +6,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { electLeaders } from '../../protocol/messages/elect-leaders.ts'
 import type { TransferOutcome } from '../../replicated-log/replicated-log.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 
 type Request = RequestOf<typeof electLeaders>
@@ -23,16 +22,11 @@ const UNCLEAN = 1
 const ERROR_FOR_ALL_SINCE = 1
 const AT_ONCE_MAX = 16
 
-export class ElectLeadersHandler implements ApiHandler<Request, Response> {
+export class ElectLeadersHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'ElectLeaders transfers the leadership of the given partitions, or of all partitions, to their preferred replicas. ' +
     'Unclean elections (KIP-460) are rejected: if a majority of the replicas lost their data, `chronik cluster ' +
     'accept-loss` resumes the partition with the data that is left.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { electionType, topicPartitions } = request
@@ -43,7 +37,7 @@ export class ElectLeadersHandler implements ApiHandler<Request, Response> {
     const asked = answers.flatMap(({ topic, partitionResult }) =>
       partitionResult.map((one) => [`${topic}-${one.partitionId}`, one.errorCode] as const),
     )
-    logChange(this.#services, context, 'leadersElected', asked)
+    logChange(this.services, context, 'leadersElected', asked)
     const replicaElectionResults =
       topicPartitions === null
         ? answers.map(({ topic, partitionResult }) => ({
@@ -64,7 +58,7 @@ export class ElectLeadersHandler implements ApiHandler<Request, Response> {
   }
 
   #all(): TopicAsked[] {
-    const { topics } = this.#services.controller.image
+    const { topics } = this.services.controller.image
     return [...topics.values()].map(({ name, partitions }) => ({
       topic: name,
       partitions: partitions.map(({ index }) => index),
@@ -72,7 +66,7 @@ export class ElectLeadersHandler implements ApiHandler<Request, Response> {
   }
 
   async #elect({ electionType, timeoutMs }: Request, asked: readonly TopicAsked[]): Promise<TopicAnswer[]> {
-    const { env, controller } = this.#services
+    const { env, controller } = this.services
     const untilMs = env.clock.monotonicMs() + timeoutMs
     const answers = asked.map(({ topic, partitions }) => ({
       topic,
@@ -106,7 +100,7 @@ export class ElectLeadersHandler implements ApiHandler<Request, Response> {
     if (topic === undefined || preferred === undefined) {
       return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }
     }
-    const { cluster, host } = this.#services
+    const { cluster, host } = this.services
     const { leaderId } = cluster.leadership(topic, index)
     if (electionType === UNCLEAN) {
       if (leaderId >= 0) return { errorCode: ErrorCode.ELECTION_NOT_NEEDED }

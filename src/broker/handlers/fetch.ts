@@ -4,7 +4,6 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf } from '../../protocol/message.ts'
 import type { fetch } from '../../protocol/messages/fetch.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import { recordBytesOf } from '../fetch/fetch-entry.ts'
 import { FetchOperation } from '../fetch/fetch-operation.ts'
 import type { FetchSource } from '../fetch/fetch-reader.ts'
@@ -14,6 +13,7 @@ import type { FetchContext } from '../fetch/fetch-sessions.ts'
 import { ReplicaSelector } from '../fetch/replica-selector.ts'
 import { Accepted, type Handled, NO_REPLY, type Outcome, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { PartitionFinder } from './find-partition.ts'
 
 type Request = RequestOf<typeof fetch>
@@ -22,7 +22,7 @@ const READ_COMMITTED = 1
 /** Responses of this size fit into the pool of read buffers. Only a session rotates its partitions, so only there it starves none. */
 const SESSION_TARGET_BYTES = 8 * 1024 * 1024
 
-export class FetchHandler implements ApiHandler<Request, FetchResponse> {
+export class FetchHandler extends BrokerHandler<Request, FetchResponse> {
   readonly notes =
     'Incremental fetch sessions (KIP-227), topic ids, epoch fencing and diverging epochs (KIP-320, ' +
     'KIP-595) and the current leader in error responses (KIP-951) are supported. `read_committed` ' +
@@ -32,19 +32,14 @@ export class FetchHandler implements ApiHandler<Request, FetchResponse> {
     'redirects it to the leader. Kafka brokers cannot replicate from a Chronik node. The fetch sessions ' +
     'of a node hold at most 1,000,000 partitions; beyond that, consumers fetch without a session. A response in a ' +
     'session takes records from no further partition once it has both 8 MiB and `fetch.min.bytes`.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: Request): Handled<FetchResponse> {
     if (request.replicaId >= 0 || request.replicaState.replicaId >= 0) {
       return this.failed(request, ErrorCode.INVALID_REQUEST)
     }
-    const session = this.#services.fetchSessions.begin(request, context.version)
+    const session = this.services.fetchSessions.begin(request, context.version)
     if (typeof session === 'number') return this.failed(request, session)
-    return new FetchCall(this.#services, context, request, session).start()
+    return new FetchCall(this.services, context, request, session).start()
   }
 
   onceSent({ release }: FetchResponse): (() => void) | undefined {

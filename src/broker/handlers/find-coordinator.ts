@@ -8,9 +8,9 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
 import { shortened } from '../../security/audit.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { untilOpen } from './until-open.ts'
 
 type Request = RequestOf<typeof findCoordinator>
@@ -23,16 +23,15 @@ const BATCHED_SINCE = 4
 const LOG_INTERVAL_MS = 60_000
 const NEEDS_UPGRADE = `Transactions need ${LEVEL_FEATURE} ${Level.TRANSACTIONS}: upgrade all nodes, then run "chronik cluster upgrade".`
 
-export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
+export class FindCoordinatorHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'FindCoordinator finds group and transaction coordinators, singly or in batches. The first request of each kind ' +
     'creates `__consumer_offsets` or `__transaction_state`. Below the feature level of transactions, a transactional ' +
     'producer immediately gets a fatal error. Share coordinators (key type 2), which only brokers look up, are not offered.'
-  readonly #services: Services
   readonly #quietLog: QuietLog
 
   constructor(services: Services) {
-    this.#services = services
+    super(services)
     const { clock, log } = services.env
     this.#quietLog = new QuietLog({ clock, log, intervalMs: LOG_INTERVAL_MS })
   }
@@ -52,7 +51,7 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
 
   /** Undefined: the requester may know the group or the transactional id. */
   #refusalOf(context: RequestContext, keyType: number, key: string): ErrorCode | undefined {
-    const { authorizer } = this.#services
+    const { authorizer } = this.services
     const mayKnow = (resource: AclResource): boolean => authorizer.allows(context, AclOperation.describe, resource, key)
     if (keyType === GROUP && !mayKnow(AclResource.group)) {
       return ErrorCode.GROUP_AUTHORIZATION_FAILED
@@ -72,11 +71,11 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
     }
     const tooEarly = keyType === TRANSACTION ? await this.#refusalByLevel(context, key) : undefined
     if (tooEarly !== undefined) return tooEarly
-    const { groups, transactions, controller, cluster } = this.#services
+    const { groups, transactions, controller, cluster } = this.services
     const [coordinator, topicName] = keyType === GROUP ? [groups, OFFSETS_TOPIC] : [transactions, TRANSACTIONS_TOPIC]
     const { errorCode, errorMessage, partition } = await coordinator.findCoordinator(key)
     if (errorCode !== ErrorCode.NONE) return refused(key, errorCode, errorMessage)
-    await untilOpen(this.#services, [topicName])
+    await untilOpen(this.services, [topicName])
     const topic = controller.image.topics.get(topicName)
     const leader = topic === undefined ? -1 : cluster.leadership(topic, partition).leaderId
     const node = cluster.node(leader, context.listener)
@@ -87,7 +86,7 @@ export class FindCoordinatorHandler implements ApiHandler<Request, Response> {
 
   /** Undefined: the active feature level has transactions. */
   async #refusalByLevel(context: RequestContext, key: string): Promise<Coordinator | undefined> {
-    const { controller } = this.#services
+    const { controller } = this.services
     const hasLevel = (): boolean => levelOf(controller.image) >= Level.TRANSACTIONS
     if (hasLevel()) return undefined
     // The refusal is final, so it must not rest on stale metadata.

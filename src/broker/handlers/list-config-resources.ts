@@ -4,9 +4,8 @@ import { ResourceType } from '../../controller/commands.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { listConfigResources } from '../../protocol/messages/list-config-resources.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 
 type Request = RequestOf<typeof listConfigResources>
 type Response = ResponseInputOf<typeof listConfigResources>
@@ -23,13 +22,8 @@ const TYPES: readonly number[] = [
 /** Version 0 asks for client metrics alone. */
 const TYPES_SINCE = 1
 
-export class ListConfigResourcesHandler implements ApiHandler<Request, Response> {
+export class ListConfigResourcesHandler extends BrokerHandler<Request, Response> {
   readonly notes = 'Lists topics, brokers and the groups that have configs; no other resource type has configs.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle({ version }: RequestContext, request: Request): Response {
     const asked = version < TYPES_SINCE ? [CLIENT_METRICS] : request.resourceTypes
@@ -37,7 +31,7 @@ export class ListConfigResourcesHandler implements ApiHandler<Request, Response>
     if ([...types].some((type) => !TYPES.includes(type))) {
       return this.failed(request, ErrorCode.UNSUPPORTED_VERSION)
     }
-    const { topics, brokers, groupConfigs } = this.#services.controller.image
+    const { topics, brokers, groupConfigs } = this.services.controller.image
     const named = (resourceType: number, names: Iterable<string>) =>
       types.has(resourceType) ? [...names].map((resourceName) => ({ resourceName, resourceType })) : []
     return {

@@ -8,9 +8,8 @@ import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import { Accepted, type RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { findPartition } from './find-partition.ts'
 import { withTimeout } from './with-timeout.ts'
 
@@ -34,17 +33,12 @@ const LEADER_EPOCH_SINCE = 4
 /** Before v5 clients do not know OFFSET_NOT_AVAILABLE. */
 const NOT_AVAILABLE_SINCE = 5
 
-export class ListOffsetsHandler implements ApiHandler<Request, Response> {
+export class ListOffsetsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Each special timestamp of ListOffsets (such as earliest or latest) is supported from the API version that ' +
     'introduced it. For `read_committed` consumers the latest offset is the last stable offset. In a Chronik-specific ' +
     'tagged field (10000), a client may ask for the lag of an offset without markers and aborted records. ' +
     'Chronik serves this API only to clients, not to Kafka brokers.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   /** A search by time may take long in the object store: the next requests of the connection need not wait for it. */
   handle(context: RequestContext, request: Request): Accepted<Response> {
@@ -54,7 +48,7 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
 
   async #answerAll(context: RequestContext, request: Request): Promise<Response> {
     const counts = countPartitions(request)
-    const { config } = this.#services
+    const { config } = this.services
     const timeoutMs = request.timeoutMs || config['remote.list.offsets.request.timeout.ms']
     const readCommitted = request.isolationLevel === READ_COMMITTED
     const topics = await Promise.all(
@@ -92,7 +86,7 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
   ): Promise<PartitionAnswer> {
     const { partitionIndex, timestamp } = asked
     const name = { topic, topicId: ZERO_UUID, index: partitionIndex }
-    const partition = findPartition(this.#services, context, AclOperation.describe, name)
+    const partition = findPartition(this.services, context, AclOperation.describe, name)
     const refused = ErrorCode.TOPIC_AUTHORIZATION_FAILED
     if (partition === refused) return failed(partitionIndex, refused)
     if (about.counts.get(`${topic}/${partitionIndex}`) !== 1) {
@@ -102,7 +96,7 @@ export class ListOffsetsHandler implements ApiHandler<Request, Response> {
     if (context.version < since) return failed(partitionIndex, ErrorCode.UNSUPPORTED_VERSION)
     if (typeof partition === 'number') return failed(partitionIndex, partition)
     const found = await withTimeout(
-      this.#services.deadlines,
+      this.services.deadlines,
       about.timeoutMs,
       lookUp(partition, asked, about.readCommitted),
       () => undefined,

@@ -9,9 +9,9 @@ import { ZERO_UUID } from '../../protocol/schema.ts'
 import { authorizedOperations, NOT_REQUESTED } from '../../security/authorized-operations.ts'
 import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import { Accepted, type Handled, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { logChange } from './log-change.ts'
 import { operationsOnCluster } from './cluster-operations.ts'
 import { electionsOf, untilOver } from './until-led.ts'
@@ -23,16 +23,11 @@ type Response = ResponseInputOf<typeof metadata>
 type TopicAnswer = Response['topics'][number]
 type TopicAsked = NonNullable<Request['topics']>[number]
 
-export class MetadataHandler implements ApiHandler<Request, Response> {
+export class MetadataHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Topics are looked up by name or id, and unknown topics are created if auto-creation is allowed. A Metadata response ' +
     'waits briefly for a topic that is being created or a leader that is being elected. A request for all topics omits ' +
     'those that the client is not authorized to describe.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: Request): Handled<Response> {
     const { topics } = request
@@ -49,7 +44,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
       const errors = refusalsOf(missing, creatable)
       return this.#whenLed(() => this.#named(context, request, topics, errors))
     }
-    const partitions = creatable.length * this.#services.config['num.partitions']
+    const partitions = creatable.length * this.services.config['num.partitions']
     context.charge?.mayChange(partitions, { refusable: false })
     return this.#create(context, creatable, refusalsOf(missing, creatable)).then((errors) =>
       this.#led(() => this.#named(context, request, topics, errors)),
@@ -65,8 +60,8 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
 
   #led(answer: () => Response): Response | Promise<Response> {
     const now = answer()
-    const elected = electionsOf(this.#services, now.topics)
-    return elected === undefined ? now : untilOver(this.#services, elected).then(answer)
+    const elected = electionsOf(this.services, now.topics)
+    return elected === undefined ? now : untilOver(this.services, elected).then(answer)
   }
 
   failed(request: Request, error: ErrorCode, context: RequestContext): Response {
@@ -78,7 +73,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
 
   /** Names that do not exist and are to be created; of those that the requester may know. */
   #missing(context: RequestContext, request: Request, topics: readonly TopicAsked[]): string[] {
-    const { config, controller } = this.#services
+    const { config, controller } = this.services
     if (!request.allowAutoTopicCreation || !config['auto.create.topics.enable']) return []
     const { image } = controller
     const names = new Set<string>()
@@ -91,14 +86,14 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
   #mayKnow(
     context: RequestContext,
     topic: string,
-    { authorizer }: Pick<Services, 'authorizer'> = this.#services,
+    { authorizer }: Pick<Services, 'authorizer'> = this.services,
   ): boolean {
     return authorizer.allows(context, AclOperation.describe, AclResource.topic, topic)
   }
 
   /** Those that the requester may create. */
   #creatable(context: RequestContext, missing: readonly string[]): readonly string[] {
-    const { authorizer } = this.#services
+    const { authorizer } = this.services
     const { create } = AclOperation
     if (missing.length === 0 || allowsOnCluster(quietly(authorizer), context, create)) return missing
     return missing.filter((name) => authorizer.allows(context, create, AclResource.topic, name))
@@ -110,24 +105,24 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
     names: readonly string[],
     refusals: ReadonlyMap<string, ErrorCode>,
   ): Promise<ReadonlyMap<string, ErrorCode>> {
-    const { controller } = this.#services
+    const { controller } = this.services
     const errors = new Map(refusals)
     const results = await controller.autoCreateTopics(names)
     const created = results.filter((one) => !one.existed)
     const asked = created.map(({ name, errorCode }) => [name, errorCode] as const)
-    logChange(this.#services, context, 'topicsAutoCreated', asked)
+    logChange(this.services, context, 'topicsAutoCreated', asked)
     for (const { name, errorCode } of results) {
       if (errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION) errors.set(name, errorCode)
       // Whatever else kept it from being created now may not next time; clients ask again on this.
       else if (errorCode !== ErrorCode.NONE) errors.set(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
     }
-    await untilOpen(this.#services, names)
+    await untilOpen(this.services, names)
     return errors
   }
 
   #allTopics(context: RequestContext, request: Request): TopicAnswer[] {
-    const topics = [...this.#services.controller.image.topics.values()]
-    const asked = { authorizer: quietly(this.#services.authorizer) }
+    const topics = [...this.services.controller.image.topics.values()]
+    const asked = { authorizer: quietly(this.services.authorizer) }
     return topics
       .filter(({ name }) => this.#mayKnow(context, name, asked))
       .map((topic) => this.#describe(context, request, topic))
@@ -139,7 +134,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
     asked: readonly TopicAsked[],
     errors: ReadonlyMap<string, ErrorCode>,
   ): Response {
-    const { image } = this.#services.controller
+    const { image } = this.services.controller
     const answered = new Set<string>()
     const topics: TopicAnswer[] = []
     for (const { name, topicId } of asked) {
@@ -160,7 +155,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
   }
 
   #describe(context: RequestContext, request: Request, topic: TopicImage): TopicAnswer {
-    const { authorizer } = this.#services
+    const { authorizer } = this.services
     const { topic: resource } = AclResource
     const { listener, version } = context
     const on = version < 6 ? { listener, unreachable: ErrorCode.LEADER_NOT_AVAILABLE } : { listener }
@@ -169,7 +164,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
       name: topic.name,
       topicId: topic.id,
       isInternal: topic.isInternal,
-      partitions: describePartitions(this.#services.cluster, on, topic),
+      partitions: describePartitions(this.services.cluster, on, topic),
       topicAuthorizedOperations: request.includeTopicAuthorizedOperations
         ? authorizedOperations(authorizer, context, resource, topic.name)
         : NOT_REQUESTED,
@@ -177,7 +172,7 @@ export class MetadataHandler implements ApiHandler<Request, Response> {
   }
 
   #respond(context: RequestContext, request: Request, topics: readonly TopicAnswer[]): Response {
-    const { authorizer, cluster, controller } = this.#services
+    const { authorizer, cluster, controller } = this.services
     const { includeClusterAuthorizedOperations: operations } = request
     return {
       throttleTimeMs: 0,

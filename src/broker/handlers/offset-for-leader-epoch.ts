@@ -7,9 +7,8 @@ import type { offsetForLeaderEpoch } from '../../protocol/messages/offset-for-le
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { allowsOnCluster, quietly } from '../../security/authorizer.ts'
 import { AclOperation } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
-import type { Services } from '../services.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { findPartition, type AskedPartition } from './find-partition.ts'
 
 type Request = RequestOf<typeof offsetForLeaderEpoch>
@@ -17,19 +16,14 @@ type Response = ResponseInputOf<typeof offsetForLeaderEpoch>
 type Asked = Request['topics'][number]['partitions'][number]
 type PartitionAnswer = Response['topics'][number]['partitions'][number]
 
-export class OffsetForLeaderEpochHandler implements ApiHandler<Request, Response> {
+export class OffsetForLeaderEpochHandler extends BrokerHandler<Request, Response> {
   readonly notes = 'Chronik serves this API only to clients, not to Kafka brokers.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // Kafka's own nodes ask so, too: a right on the cluster stands for one on each topic.
-    const isNode = allowsOnCluster(quietly(this.#services.authorizer), context, AclOperation.clusterAction)
+    const isNode = allowsOnCluster(quietly(this.services.authorizer), context, AclOperation.clusterAction)
     const find = (name: AskedPartition) =>
-      findPartition(this.#services, context, isNode ? undefined : AclOperation.describe, name)
+      findPartition(this.services, context, isNode ? undefined : AclOperation.describe, name)
     const topics = request.topics.map(async ({ topic, partitions }) => ({
       topic,
       partitions: await Promise.all(

@@ -14,10 +14,10 @@ import type { ShareCaller } from '../../share/fetch/share-fetch-operation.ts'
 import type { SharePartitionResult, ShareRequestResult } from '../../share/fetch/share-requests.ts'
 import { SHARE_SUCCESS, type ShareOutcome } from '../../share/ports.ts'
 import type { KnownLeader } from '../cluster-view.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import { Accepted, type Handled, type RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { PartitionShareSource } from '../share-source.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { CurrentLeaders } from './current-leaders.ts'
 import { findPartition } from './find-partition.ts'
 
@@ -39,24 +39,19 @@ const MEMBER_ID_LENGTH_MAX = 36
 /** What Kafka sends for a partition that it does not redirect. */
 const NO_REDIRECT: KnownLeader = { leaderId: 0, leaderEpoch: 0 }
 
-export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse> {
+export class ShareFetchHandler extends BrokerHandler<FetchRequest, FetchResponse> {
   readonly notes =
     'Both acquire modes (KIP-1206) and renewals (KIP-1222) are supported. `share.partition.max.record.locks` counts ' +
     'only unfinished records, so one slow record does not stall its partition. Offsets without records are never ' +
     'acquired. A consumer that exceeds `consumer_byte_rate` acquires nothing until it may fetch again. A partition that the ' +
     'request names is in the response even if it has no records. See [queues](../guides/queues.md).'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: FetchRequest): Handled<FetchResponse> {
-    const member = identify(this.#services, context, request)
+    const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
-    const result = this.#services.share.requests.fetch(
+    const result = this.services.share.requests.fetch(
       { ...request, ...member },
-      callerOf(this.#services, context, member),
+      callerOf(this.services, context, member),
     )
     return accepted(result.then((settled) => this.#respond(context, member, settled)))
   }
@@ -71,7 +66,7 @@ export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse
 
   #respond(context: RequestContext, member: Member, result: ShareRequestResult): FetchResponse {
     if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
-    const leaders = new CurrentLeaders(this.#services.cluster, context)
+    const leaders = new CurrentLeaders(this.services.cluster, context)
     const responses = byTopic(result, (one) => {
       const { acknowledged, fetched } = one
       const outcome = fetched?.outcome ?? SHARE_SUCCESS
@@ -89,27 +84,22 @@ export class ShareFetchHandler implements ApiHandler<FetchRequest, FetchResponse
       errorCode: ErrorCode.NONE,
       responses,
       nodeEndpoints: leaders.endpoints,
-      acquisitionLockTimeoutMs: lockTimeoutMs(this.#services, member),
+      acquisitionLockTimeoutMs: lockTimeoutMs(this.services, member),
       release: () => result.partitions.forEach(({ fetched }) => fetched?.batches?.release()),
     }
   }
 }
 
-export class ShareAcknowledgeHandler implements ApiHandler<AcknowledgeRequest, AcknowledgeResponse> {
+export class ShareAcknowledgeHandler extends BrokerHandler<AcknowledgeRequest, AcknowledgeResponse> {
   readonly notes =
     'An acknowledgement succeeds once it is fsynced on a majority of the replicas of `__share_group_state`. After ' +
     '`REQUEST_TIMED_OUT` it may still take effect. Any offset that the member has not locked is `INVALID_RECORD_STATE`.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(context: RequestContext, request: AcknowledgeRequest): Handled<AcknowledgeResponse> {
-    const member = identify(this.#services, context, request)
+    const member = identify(this.services, context, request)
     if ('errorCode' in member) return refusedResponse(member)
-    const caller = callerOf(this.#services, context, member)
-    const result = this.#services.share.requests.acknowledge({ ...request, ...member }, caller)
+    const caller = callerOf(this.services, context, member)
+    const result = this.services.share.requests.acknowledge({ ...request, ...member }, caller)
     return accepted(result.then((settled) => this.#respond(context, member, settled)))
   }
 
@@ -119,7 +109,7 @@ export class ShareAcknowledgeHandler implements ApiHandler<AcknowledgeRequest, A
 
   #respond(context: RequestContext, member: Member, result: ShareRequestResult): AcknowledgeResponse {
     if (result.errorCode !== ErrorCode.NONE) return refusedResponse(result)
-    const leaders = new CurrentLeaders(this.#services.cluster, context)
+    const leaders = new CurrentLeaders(this.services.cluster, context)
     const responses = byTopic(result, (one) => ({
       partitionIndex: one.partition,
       ...one.acknowledged,
@@ -129,7 +119,7 @@ export class ShareAcknowledgeHandler implements ApiHandler<AcknowledgeRequest, A
       errorCode: ErrorCode.NONE,
       responses,
       nodeEndpoints: leaders.endpoints,
-      acquisitionLockTimeoutMs: lockTimeoutMs(this.#services, member),
+      acquisitionLockTimeoutMs: lockTimeoutMs(this.services, member),
     }
   }
 }

@@ -13,10 +13,10 @@ import {
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { ZERO_UUID } from '../../protocol/schema.ts'
 import { AclOperation, AclResource } from '../../security/rights.ts'
-import type { ApiHandler } from '../dispatcher.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Services } from '../services.ts'
 import { forAllowed } from './allowed.ts'
+import { BrokerHandler } from './broker-handler.ts'
 import { groupRequestContext } from './group-apis.ts'
 
 /** Java clients that send older versions take COORDINATOR_LOAD_IN_PROGRESS for fatal (KAFKA-7296). */
@@ -24,15 +24,14 @@ const LOAD_IN_PROGRESS_SINCE = 2
 
 const { read, write } = AclOperation
 
-export class TxnOffsetCommitHandler implements ApiHandler<TxnOffsetCommitRequest, OffsetCommitResponse> {
+export class TxnOffsetCommitHandler extends BrokerHandler<TxnOffsetCommitRequest, OffsetCommitResponse> {
   readonly notes =
     'Leader epochs are stored as for OffsetCommit. A pending offset stops being unstable as soon as a later commit of its ' +
     'partition has replaced it.'
-  readonly #services: Services
   readonly #port: OffsetsTransactionPort
 
   constructor(services: Services) {
-    this.#services = services
+    super(services)
     this.#port = {
       appenderOf: (index) => services.partitions.get(OFFSETS_TOPIC, index)?.transactions,
       join: (join) => services.transactions.join({ ...join, topic: OFFSETS_TOPIC, topicId: ZERO_UUID }),
@@ -40,7 +39,7 @@ export class TxnOffsetCommitHandler implements ApiHandler<TxnOffsetCommitRequest
   }
 
   async handle(context: RequestContext, request: TxnOffsetCommitRequest): Promise<OffsetCommitResponse> {
-    const { authorizer, controller } = this.#services
+    const { authorizer, controller } = this.services
     if (!authorizer.allows(context, write, AclResource.transactionalId, request.transactionalId)) {
       return refusedCommit(request, ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
     }
@@ -72,7 +71,7 @@ export class TxnOffsetCommitHandler implements ApiHandler<TxnOffsetCommitRequest
     request: TxnOffsetCommitRequest,
     access: { readonly mayCommit?: (topic: string) => boolean },
   ): Promise<OffsetCommitResponse['topics']> {
-    const { shard, errorCode } = this.#services.groups.route(request.groupId)
+    const { shard, errorCode } = this.services.groups.route(request.groupId)
     const as = { ...groupRequestContext(context), ...access }
     const { topics } =
       shard === undefined

@@ -8,9 +8,9 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { commitLinkedOffsets } from '../../../protocol/messages/link.ts'
 import { shareGroupIdProblem } from '../../../protocol/share-state-port.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { onShareGroupCoordinator } from '../share-groups/coordinator.ts'
 
 type Request = RequestOf<typeof commitLinkedOffsets>
@@ -20,19 +20,18 @@ type Asked = Request['offsets'][number]
 /** Of OffsetCommit: it names topics by id. */
 const COMMIT_VERSION = 10
 
-export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response> {
+export class CommitLinkedOffsetsHandler extends BrokerHandler<Request, Response> {
   readonly notes = 'Needs Read on the group and on each topic.'
-  readonly #services: Services
   readonly #catchUp: () => Promise<boolean>
 
   constructor(services: Services, catchUp: () => Promise<boolean>) {
-    this.#services = services
+    super(services)
     this.#catchUp = catchUp
   }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { groupId, isShareGroup, offsets } = request
-    if (!this.#services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
+    if (!this.services.authorizer.allows(context, AclOperation.read, AclResource.group, groupId)) {
       return this.failed(request, ErrorCode.GROUP_AUTHORIZATION_FAILED)
     }
     if (isShareGroup && shareGroupIdProblem(groupId) !== undefined)
@@ -55,7 +54,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
   }
 
   #check(context: RequestContext, { topicId, partition, generation, offset }: Asked): ErrorCode {
-    const { authorizer, controller } = this.#services
+    const { authorizer, controller } = this.services
     const topic = controller.image.topicsById.get(topicId)
     if (topic === undefined) return ErrorCode.FENCED_STATE_EPOCH
     if (!authorizer.allows(context, AclOperation.read, AclResource.topic, topic.name))
@@ -74,7 +73,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
       ],
     }))
     const nonMember = { generationIdOrMemberEpoch: -1, memberId: '', groupInstanceId: null }
-    const response = await this.#services.groups.offsetCommit(
+    const response = await this.services.groups.offsetCommit(
       { ...nonMember, groupId, retentionTimeMs: -1, topics },
       { clientId: '', clientHost, apiVersion: COMMIT_VERSION, isOfLink: true },
     )
@@ -82,7 +81,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
   }
 
   async #setStartOffsets(groupId: string, offsets: readonly Asked[]): Promise<number[]> {
-    const { topicsById } = this.#services.controller.image
+    const { topicsById } = this.services.controller.image
     const topics = Array.from(
       Map.groupBy(offsets, ({ topicId }) => topicId),
       ([topicId, some]) => ({
@@ -91,7 +90,7 @@ export class CommitLinkedOffsetsHandler implements ApiHandler<Request, Response>
         startOffsets: new Map(some.map(({ partition, offset }) => [partition, offset])),
       }),
     )
-    const outcome = await onShareGroupCoordinator(this.#services, groupId, (host) =>
+    const outcome = await onShareGroupCoordinator(this.services, groupId, (host) =>
       alterShareOffsets(host, groupId, topics, { isOfRestore: false }),
     )
     return offsets.map(

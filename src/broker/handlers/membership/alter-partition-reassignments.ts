@@ -3,36 +3,30 @@
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { alterPartitionReassignments } from '../../../protocol/messages/alter-partition-reassignments.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { logChange } from '../log-change.ts'
 
 type Request = RequestOf<typeof alterPartitionReassignments>
 type Response = ResponseInputOf<typeof alterPartitionReassignments>
 
-export class AlterPartitionReassignmentsHandler implements ApiHandler<Request, Response> {
+export class AlterPartitionReassignmentsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'A partition swaps one replica at a time, and only `chronik.reassignment.partitions.per.node.max` partitions of a node move at once. ' +
     'A cancellation is a reassignment back to the original replicas, and is listed until it is complete. A target must not name a node ' +
     'that is leaving, or two nodes of one machine.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const { topics, allowReplicationFactorChange } = request
     const items = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ partitionIndex: partition, replicas }) => ({ topic, partition, replicas })),
     )
-    const results = await this.#services.controller.alterReassignments(items, { allowReplicationFactorChange })
+    const results = await this.services.controller.alterReassignments(items, { allowReplicationFactorChange })
     const audited = items.map(({ topic, partition, replicas }, i) => {
       const change = replicas === null ? 'cancelled' : `to ${replicas.join(' ')}`
       return [`${topic}-${partition} ${change}`, results[i]!.errorCode] as const
     })
-    logChange(this.#services, context, 'partitionsReassigned', audited)
+    logChange(this.services, context, 'partitionsReassigned', audited)
     let next = 0
     const responses = topics.map(({ name, partitions }) => ({
       name,

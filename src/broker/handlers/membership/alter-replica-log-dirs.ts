@@ -3,24 +3,18 @@
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { alterReplicaLogDirs } from '../../../protocol/messages/alter-replica-log-dirs.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 
 type Request = RequestOf<typeof alterReplicaLogDirs>
 type Response = ResponseInputOf<typeof alterReplicaLogDirs>
 
-export class AlterReplicaLogDirsHandler implements ApiHandler<Request, Response> {
+export class AlterReplicaLogDirsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'A node has one log directory. A request that names it succeeds and changes nothing; any other path is `LOG_DIR_NOT_FOUND`.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   handle(_context: RequestContext, request: Request): Response {
-    const { config, controller } = this.#services
+    const { config, controller } = this.services
     return respond(request, (path, topic, index) => {
       if (path !== config['log.dirs']) return ErrorCode.LOG_DIR_NOT_FOUND
       const replicas = controller.image.topics.get(topic)?.partitions[index]?.replicas

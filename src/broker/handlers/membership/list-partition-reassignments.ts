@@ -5,25 +5,19 @@ import { addingReplicas, movingPartitions, removingReplicas } from '../../../con
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { listPartitionReassignments } from '../../../protocol/messages/list-partition-reassignments.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 
 type Request = RequestOf<typeof listPartitionReassignments>
 type Response = ResponseInputOf<typeof listPartitionReassignments>
 
-export class ListPartitionReassignmentsHandler implements ApiHandler<Request, Response> {
+export class ListPartitionReassignmentsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The adding and removing replicas are those that remain: they shrink with each replica that is swapped. The list includes the ' +
     'reassignments that the controller starts when a node leaves or the cluster grows.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(_context: RequestContext, request: Request): Promise<Response> {
-    const { controller } = this.#services
+    const { controller } = this.services
     // Tools take an empty list for completion, so it must not be older than a reassignment that another node has accepted.
     const { errorCode, errorMessage } = await controller.catchUp()
     if (errorCode !== ErrorCode.NONE) return { throttleTimeMs: 0, errorCode, errorMessage, topics: [] }

@@ -4,27 +4,26 @@ import { METADATA_LOG_ID } from '../../../controller/metadata/metadata-image.ts'
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { removeRaftVoter } from '../../../protocol/messages/raft-voters.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
 import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 
 type Request = RequestOf<typeof removeRaftVoter>
 type Response = ResponseInputOf<typeof removeRaftVoter>
 
-export class RaftVoterHandler implements ApiHandler<Request, Response> {
+export class RaftVoterHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'Always rejected, because the controller chooses the metadata voters among the nodes. Nodes join with `chronik start --join` ' +
     'and leave with `chronik cluster remove`.'
-  readonly #services: Services
   readonly #change: 'add' | 'remove'
 
   constructor(services: Services, change: 'add' | 'remove') {
-    this.#services = services
+    super(services)
     this.#change = change
   }
 
   async handle(_context: RequestContext, request: Request): Promise<Response> {
-    const { controller, host } = this.#services
+    const { controller, host } = this.services
     const { clusterId, voterId } = request
     if (clusterId !== null && clusterId !== controller.image.clusterId) {
       return this.failed(request, ErrorCode.INCONSISTENT_CLUSTER_ID)

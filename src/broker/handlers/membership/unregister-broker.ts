@@ -3,26 +3,20 @@
 import { ErrorCode, errorMessage } from '../../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { unregisterBroker } from '../../../protocol/messages/unregister-broker.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { logChange } from '../log-change.ts'
 
 type Request = RequestOf<typeof unregisterBroker>
 type Response = ResponseInputOf<typeof unregisterBroker>
 
-export class UnregisterBrokerHandler implements ApiHandler<Request, Response> {
+export class UnregisterBrokerHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The node is marked as leaving, and is removed permanently once its replicas have been replaced; its id is never reused. A node ' +
     'that is running is rejected, because in Kafka it could register again: use `chronik cluster remove`.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, { brokerId }: Request): Promise<Response> {
-    const { controller, cluster } = this.#services
+    const { controller, cluster } = this.services
     const nodeId = [...controller.image.members.keys()].find((id) => id === brokerId)
     if (nodeId === undefined) {
       return { errorCode: ErrorCode.BROKER_ID_NOT_REGISTERED, errorMessage: `There is no node ${brokerId}.` }
@@ -35,7 +29,7 @@ export class UnregisterBrokerHandler implements ApiHandler<Request, Response> {
       }
     }
     const result = await controller.changeMember({ kind: 'leave', nodeId })
-    logChange(this.#services, context, 'nodesRemoved', [[String(nodeId), result.errorCode]])
+    logChange(this.services, context, 'nodesRemoved', [[String(nodeId), result.errorCode]])
     return { errorCode: result.errorCode, errorMessage: result.errorMessage }
   }
 

@@ -10,9 +10,8 @@ import { ZERO_UUID } from '../../../protocol/schema.ts'
 import { shareGroupIdProblem, UNSET_START_OFFSET } from '../../../protocol/share-state-port.ts'
 import { allowsOnCluster, quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { logChange } from '../log-change.ts'
 import {
   auditedOutcome,
@@ -32,18 +31,13 @@ interface CheckedTopic {
   readonly partitions: readonly (AskedTopic['partitions'][number] & { readonly refusal: GroupError | undefined })[]
 }
 
-export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
+export class AlterShareGroupOffsetsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The group must have no members, and is created if it does not exist. A start offset of -1 lets `share.auto.offset.reset` ' +
     'choose again; lower values are rejected.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, { groupId, topics }: Request): Promise<Response> {
-    const services = this.#services
+    const services = this.services
     const refusal = shareGroupRefusal(services, context, AclOperation.read, groupId)
     if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
     const problem = shareGroupIdProblem(groupId)
@@ -87,7 +81,7 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
   }
 
   #check({ topicName, partitions }: AskedTopic, isAllowed: boolean): CheckedTopic {
-    const topic = isAllowed ? this.#services.controller.image.topics.get(topicName) : undefined
+    const topic = isAllowed ? this.services.controller.image.topics.get(topicName) : undefined
     const refusalOf = (partition: number, startOffset: number): GroupError | undefined => {
       if (!isAllowed) return new GroupError(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
       if (topic?.partitions[partition] === undefined) return new GroupError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -103,7 +97,7 @@ export class AlterShareGroupOffsetsHandler implements ApiHandler<Request, Respon
 
   /** A restore gives groups their positions, also where members already wait for them. */
   #isOfRestore(context: RequestContext, topics: readonly TopicStartOffsets[]): boolean {
-    const { controller, authorizer } = this.#services
+    const { controller, authorizer } = this.services
     const isBeingRestored = ({ topicId }: TopicStartOffsets): boolean => {
       const topic = controller.image.topicsById.get(topicId)
       return topic !== undefined && isRestoring(controller.topicConfigs(topic))

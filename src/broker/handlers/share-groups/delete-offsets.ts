@@ -7,9 +7,8 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { deleteShareGroupOffsets } from '../../../protocol/messages/delete-share-group-offsets.ts'
 import { ZERO_UUID } from '../../../protocol/schema.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { logChange } from '../log-change.ts'
 import {
   auditedOutcome,
@@ -22,18 +21,13 @@ import {
 type Request = RequestOf<typeof deleteShareGroupOffsets>
 type Response = ResponseInputOf<typeof deleteShareGroupOffsets>
 
-export class DeleteShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
+export class DeleteShareGroupOffsetsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The group must have no members. If a coordinator fails during the deletion, the group coordinator completes it without a retry ' +
     'from the client.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, { groupId, topics }: Request): Promise<Response> {
-    const services = this.#services
+    const services = this.services
     const refusal = shareGroupRefusal(services, context, AclOperation.delete, groupId)
     if (refusal !== undefined) return { ...errorFieldsOf(refusal), responses: [] }
     const names = [...new Set(topics.map(({ topicName }) => topicName))]

@@ -8,9 +8,8 @@ import { ZERO_UUID } from '../../../protocol/schema.ts'
 import { quietly } from '../../../security/authorizer.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
 import type { SharePartitionFigures } from '../../../share/share-figures.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { errorFieldsOf, shareGroupRefusal } from './coordinator.ts'
 
 type Request = RequestOf<typeof describeShareGroupOffsets>
@@ -23,16 +22,11 @@ type DescribedPartition = DescribedTopic['partitions'][number]
 /** Each group may take a call to every partition of `__share_group_state`. */
 const CONCURRENT_GROUPS = 16
 
-export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Response> {
+export class DescribeShareGroupOffsetsHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     "Any node responds. If a partition's leader is unavailable, its start offset is returned with a lag of -1. Tagged fields of " +
     'each partition count the records that are in flight (10000), redelivered (10001), dead-lettered (10002) and archived (10003), ' +
     'and say why dead letters cannot be written (10004).'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     // A short request must not be able to repeat a long response.
@@ -56,7 +50,7 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
   }
 
   async #describe(context: RequestContext, { groupId, topics }: AskedGroup): Promise<DescribedGroup> {
-    const refusal = shareGroupRefusal(this.#services, context, AclOperation.describe, groupId)
+    const refusal = shareGroupRefusal(this.services, context, AclOperation.describe, groupId)
     if (refusal !== undefined) return described(groupId, refusal)
     return described(
       groupId,
@@ -66,7 +60,7 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
 
   /** Leaves out the topics that the client may not describe. */
   async #all(context: RequestContext, groupId: string): Promise<DescribedTopic[] | GroupError> {
-    const { share, authorizer } = this.#services
+    const { share, authorizer } = this.services
     const { errorCode, partitions } = await share.describe(groupId)
     if (errorCode !== ErrorCode.NONE) return new GroupError(errorCode)
     return [...Map.groupBy(partitions, ({ topic }) => topic)]
@@ -79,7 +73,7 @@ export class DescribeShareGroupOffsetsHandler implements ApiHandler<Request, Res
     groupId: string,
     asked: NonNullable<AskedGroup['topics']>,
   ): Promise<DescribedTopic[] | GroupError> {
-    const { share, authorizer, controller } = this.#services
+    const { share, authorizer, controller } = this.services
     const topics = asked.map(({ topicName, partitions }) => {
       const isAllowed = authorizer.allows(context, AclOperation.describe, AclResource.topic, topicName)
       const image = isAllowed ? controller.image.topics.get(topicName) : undefined

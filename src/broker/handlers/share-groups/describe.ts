@@ -7,30 +7,24 @@ import type { RequestOf, ResponseInputOf } from '../../../protocol/message.ts'
 import type { shareGroupDescribe } from '../../../protocol/messages/share-group-describe.ts'
 import { authorizedOperations } from '../../../security/authorized-operations.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { errorFieldsOf, onShareGroupCoordinator, shareGroupRefusal } from './coordinator.ts'
 
 type Request = RequestOf<typeof shareGroupDescribe>
 type Response = ResponseInputOf<typeof shareGroupDescribe>
 
-export class ShareGroupDescribeHandler implements ApiHandler<Request, Response> {
+export class ShareGroupDescribeHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'A group is described only to a client that may describe every topic assigned to its members. A group that the request names ' +
     'twice is described once.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const groups = [...new Set(request.groupIds)].map(async (groupId) => {
       const group = await this.#describe(context, groupId)
       if (group instanceof GroupError) return undescribed(groupId, group)
       if (!request.includeAuthorizedOperations) return group
-      const { authorizer } = this.#services
+      const { authorizer } = this.services
       return { ...group, authorizedOperations: authorizedOperations(authorizer, context, AclResource.group, groupId) }
     })
     return { groups: await Promise.all(groups) }
@@ -41,7 +35,7 @@ export class ShareGroupDescribeHandler implements ApiHandler<Request, Response> 
   }
 
   async #describe(context: RequestContext, groupId: string): Promise<DescribedShareGroup | GroupError> {
-    const services = this.#services
+    const services = this.services
     const { describe } = AclOperation
     const group =
       shareGroupRefusal(services, context, describe, groupId) ??

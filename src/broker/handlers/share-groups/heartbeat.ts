@@ -9,26 +9,20 @@ import {
 } from '../../../groups/share/heartbeat.ts'
 import { ErrorCode } from '../../../protocol/error-codes.ts'
 import { AclOperation, AclResource } from '../../../security/rights.ts'
-import type { ApiHandler } from '../../dispatcher.ts'
 import type { RequestContext } from '../../handler.ts'
-import type { Services } from '../../services.ts'
+import { BrokerHandler } from '../broker-handler.ts'
 import { errorFieldsOf, onShareGroupCoordinator, shareGroupRefusal } from './coordinator.ts'
 
-export class ShareGroupHeartbeatHandler implements ApiHandler<Request, Response> {
+export class ShareGroupHeartbeatHandler extends BrokerHandler<Request, Response> {
   readonly notes =
     'The assignor is `simple`. While a new assignment is being prepared, members are given a shorter heartbeat interval than in ' +
     'Kafka, so that they receive it sooner. A member that sends its previous epoch gets its assignment again. Epochs rise ' +
     'faster than in Kafka, because each change of share partition state takes a new group epoch.'
-  readonly #services: Services
-
-  constructor(services: Services) {
-    this.#services = services
-  }
 
   async handle(context: RequestContext, request: Request): Promise<Response> {
     const response =
       this.#refusal(context, request) ??
-      (await onShareGroupCoordinator(this.#services, request.groupId, (host) =>
+      (await onShareGroupCoordinator(this.services, request.groupId, (host) =>
         heartbeatShareGroup(host, request, {
           clientId: context.clientId ?? '',
           clientHost: `/${context.clientHost}`,
@@ -43,8 +37,8 @@ export class ShareGroupHeartbeatHandler implements ApiHandler<Request, Response>
   }
 
   #refusal(context: RequestContext, request: Request): GroupError | undefined {
-    const { authorizer, config } = this.#services
-    const refusal = shareGroupRefusal(this.#services, context, AclOperation.read, request.groupId)
+    const { authorizer, config } = this.services
+    const refusal = shareGroupRefusal(this.services, context, AclOperation.read, request.groupId)
     if (refusal !== undefined) return refusal
     const problem = shareHeartbeatProblem(request, config['chronik.topics.max'])
     if (problem !== undefined) return new GroupError(ErrorCode.INVALID_REQUEST, problem)

@@ -1,0 +1,18 @@
+// The base class of the API handlers that use the broker's services.
+
+import type { ErrorCode } from '../../protocol/error-codes.ts'
+import type { ApiHandler } from '../dispatcher.ts'
+import type { Handled, RequestContext } from '../handler.ts'
+import type { Services } from '../services.ts'
+
+export abstract class BrokerHandler<Request, Response> implements ApiHandler<Request, Response> {
+  abstract readonly notes: string
+  protected readonly services: Services
+
+  constructor(services: Services) {
+    this.services = services
+  }
+
+  abstract handle(context: RequestContext, request: Request): Handled<Response>
+  abstract failed(request: Request, error: ErrorCode, context: RequestContext): Response
+}
