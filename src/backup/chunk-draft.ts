@@ -1,6 +1,7 @@
 // A chunk that is being filled: record batches as they came, by partition, then parts of the cluster's state, then the index.
 
 import { assert } from '../base/assert.ts'
+import { partitionPoint } from '../base/binary-search.ts'
 import { crc32c } from '../base/crc32c.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
@@ -136,12 +137,6 @@ export class JoinedBody implements ObjectBody {
 
   /** The last chunk that begins at or before `at`. */
   #holding(at: number): number {
-    let [low, high] = [0, this.#starts.length]
-    while (low + 1 < high) {
-      const middle = (low + high) >>> 1
-      if (this.#starts[middle]! <= at) low = middle
-      else high = middle
-    }
-    return low
+    return Math.max(0, partitionPoint(this.#starts.length, (i) => this.#starts[i]! <= at) - 1)
   }
 }

@@ -1,5 +1,6 @@
 // What became of the records of a phase: those that were sent in it, whenever they were settled.
 
+import { partitionPoint } from '../base/binary-search.ts'
 import type { Delivery } from './clients/driver.ts'
 import type { Expectation } from './expectations.ts'
 import type { LatencyFigures, Phase } from './report-data.ts'
@@ -56,13 +57,7 @@ function sentIn(deliveries: readonly Delivery[], { fromMs, toMs }: PhaseSpan): D
 
 /** The index of the first that was sent at or after that moment. */
 function firstSentAt(deliveries: readonly Delivery[], atMs: number): number {
-  let [low, high] = [0, deliveries.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((deliveries[middle]?.sentMs ?? 0) < atMs) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(deliveries.length, (i) => deliveries[i]!.sentMs < atMs)
 }
 
 function figuresOf(span: PhaseSpan, sent: readonly Delivery[], deliveries: readonly Delivery[]): PhaseFigures {

@@ -1,6 +1,8 @@
 // Values by prefixes of names, sorted, so that those of a name are found without a look at the others. It never changes; a change gives
 // another one. The entries lie in blocks, of which a change copies one: a node that starts makes tens of thousands of changes.
 
+import { partitionPoint } from '../base/binary-search.ts'
+
 interface Entry<V> {
   readonly prefix: string
   readonly value: V
@@ -89,14 +91,7 @@ const firstOf = (block: Block<unknown>): string => block[0]!.prefix
 
 /** Where the last of the sorted items lies whose key is not after the text; -1: there is none. */
 function lastUpTo<T>(items: readonly T[], text: string, keyOf: (item: T) => string): number {
-  let low = 0
-  let high = items.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (keyOf(items[middle]!) <= text) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return partitionPoint(items.length, (i) => keyOf(items[i]!) <= text) - 1
 }
 
 function commonLength(a: string, b: string): number {

@@ -375,7 +375,6 @@ export const brokerConfigs = {
 }
 
 export type BrokerConfigs = ConfigValues<typeof brokerConfigs>
-export type BrokerConfigName = keyof typeof brokerConfigs
 
 /** The broker configs that give topics their defaults, by name: derived from the synonyms of the topic configs. */
 export const topicDefaultConfigs: ConfigTable = deriveTopicDefaults()

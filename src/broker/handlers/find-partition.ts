@@ -17,13 +17,6 @@ export interface AskedPartition {
   readonly index: number
 }
 
-/** What the requester is about to do with it. */
-export interface Use {
-  readonly requester: Requester
-  /** Undefined: a right on the whole cluster allows it. */
-  readonly operation: AclOperation | undefined
-}
-
 /**
  * An error: it does not exist; or it is another node's, or still being opened: then clients refresh their metadata and come again. Who may
  * not use a topic hears the same of its name whether it exists or not.

@@ -1,5 +1,6 @@
 // What a history says about each partition, gathered once for all checks.
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import type { TopicPartition } from '../../client/partition-offsets.ts'
 import {
   type End,
@@ -61,13 +62,7 @@ export class PartitionFacts {
   /** The first known offset in [from, below), if any. */
   knownWithin(from: number, below: number): number | undefined {
     const { known } = this
-    let [low, high] = [0, known.length]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if ((known[middle] ?? 0) < from) low = middle + 1
-      else high = middle
-    }
-    const found = known[low]
+    const found = known[partitionPoint(known.length, (i) => known[i]! < from)]
     return found !== undefined && found < below ? found : undefined
   }
 

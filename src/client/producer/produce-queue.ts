@@ -35,11 +35,6 @@ export class ProduceQueue {
     return this.open === undefined && this.#ready.length === 0 && this.#inFlight.length === 0
   }
 
-  /** Whether something waits to be sent. */
-  get hasReady(): boolean {
-    return this.#ready.length > 0
-  }
-
   /** The open batch takes no more records. */
   closeOpen(): void {
     if (this.open === undefined) return

@@ -2,6 +2,7 @@
 // oscillate. Hysteresis prevents that: balancing starts only if a step passes the START thresholds, and then continues until no step
 // passes the looser STOP thresholds. Every size must drift by more than 2% before it can start again.
 
+import { partitionPoint } from '../../base/binary-search.ts'
 import { ascending, type Layout, type PlannedPartition, type Work } from './layout.ts'
 
 export interface Thresholds {
@@ -145,11 +146,5 @@ class Exchange {
 
 /** The index of the largest partition of at most `bytesMax`; -1 if there is none. */
 function lastUpTo(sorted: readonly PlannedPartition[], bytesMax: number): number {
-  let [low, high] = [0, sorted.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (sorted[middle]!.bytes <= bytesMax) low = middle + 1
-    else high = middle
-  }
-  return low - 1
+  return partitionPoint(sorted.length, (i) => sorted[i]!.bytes <= bytesMax) - 1
 }

@@ -36,12 +36,3 @@ export async function readPrivateFile(path: string): Promise<string | undefined>
     throw failure
   }
 }
-
-/** No error where there is none. */
-export async function removePrivateFile(path: string): Promise<void> {
-  try {
-    await rm(path, { force: true })
-  } catch (error) {
-    throw toDiskError(error, 'unlink', path)
-  }
-}

@@ -50,10 +50,6 @@ export class SimInode {
     return this.#cache.bytes
   }
 
-  get durableBytes(): number {
-    return this.#durable.bytes
-  }
-
   read(target: Uint8Array, position: number): number {
     return this.#cache.read(target, position)
   }

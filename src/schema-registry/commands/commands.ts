@@ -64,7 +64,6 @@ const schemaIdQuestion = {
   strategy: oneOf('topic', 'record', 'topic-record'),
 }
 export type SchemaIdQuestion = json.ObjectOf<typeof schemaIdQuestion>
-export type SubjectNameStrategy = SchemaIdQuestion['strategy']
 
 const plannedVersion = object({
   subject: string,

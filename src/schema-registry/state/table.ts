@@ -1,6 +1,7 @@
 // The registry's state and its indexes. Only `apply` changes it. Schemas are kept as text, so a replay parses none.
 
 import { assert, unreachable } from '../../base/assert.ts'
+import { partitionPoint } from '../../base/binary-search.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
 import type { IdFloors, RegistryRecord } from './records.ts'
@@ -238,11 +239,5 @@ function removeFrom<Key>(index: Map<Key, Version[]>, key: Key, version: Version)
 
 /** Binary search: `holds` is false for a prefix of the items, and true for the rest. */
 function firstIndex<Item>(items: readonly Item[], holds: (item: Item) => boolean): number {
-  let [low, high] = [0, items.length]
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (holds(items[middle]!)) high = middle
-    else low = middle + 1
-  }
-  return low
+  return partitionPoint(items.length, (i) => !holds(items[i]!))
 }

@@ -2,6 +2,7 @@
 // every response have released it.
 
 import { assert } from '../../base/assert.ts'
+import { partitionPoint } from '../../base/binary-search.ts'
 import * as header from '../../records/batch-header.ts'
 import { BadBatchError, recordsWithoutHeaders } from '../../records/read.ts'
 import type { StoredBytes } from '../../storage/store.ts'
@@ -77,13 +78,7 @@ export class CachedRead {
   }
 
   #indexOf(offset: number): number {
-    let [low, high] = [0, this.#batches.length - 1]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (this.#batches[middle]!.lastOffset < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return partitionPoint(this.#batches.length - 1, (i) => this.#batches[i]!.lastOffset < offset)
   }
 }
 

@@ -2,6 +2,7 @@
 // cover millions of offsets. The last range is open-ended and holds what was never delivered.
 
 import { assert } from '../../base/assert.ts'
+import { partitionPoint } from '../../base/binary-search.ts'
 import { DeliveryState, isDeliveryDone, type OffsetSpan, spanSize } from '../state/share-state.ts'
 
 export interface RecordDelivery {
@@ -99,13 +100,7 @@ export class DeliveryRanges {
 
   /** Of the first range that ends at or above the offset. */
   #indexOf(offset: number): number {
-    let [low, high] = [0, this.#ranges.length - 1]
-    while (low < high) {
-      const middle = (low + high) >> 1
-      if (this.#ranges[middle]!.lastOffset < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return partitionPoint(this.#ranges.length - 1, (i) => this.#ranges[i]!.lastOffset < offset)
   }
 }
 
