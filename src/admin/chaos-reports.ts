@@ -1,6 +1,7 @@
 // Reports of `chronik chaos` that lie in a directory which the node was told of: one directory each, with `report.json` and
 // `report.html`. They are named as the directory lists them, so no name leads anywhere else.
 
+import { tryParseJson } from '../base/try-parse.ts'
 import { type Disk, DiskError } from '../env/disk.ts'
 import { readFileIfThere } from '../storage/files.ts'
 
@@ -71,15 +72,7 @@ export class ChaosReports {
 
   async #summary(name: string): Promise<ReportSummary | undefined> {
     const text = await this.read(name, 'json')
-    return text === undefined ? undefined : summaryOf(name, parsed(text))
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
+    return text === undefined ? undefined : summaryOf(name, tryParseJson(text))
   }
 }
 

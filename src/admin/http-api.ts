@@ -1,5 +1,6 @@
 // Everything that HTTP answers, from the first moment of a node on: before it has joined its cluster there is health alone.
 
+import { stackOfError } from '../base/error-text.ts'
 import { type AnswerHttp, HTTP_CONNECTIONS_MAX, type HttpRequest, type HttpResponse } from '../env/http.ts'
 import type { SeriesFilter } from '../base/metrics/text-format.ts'
 import type { Logger } from '../env/env.ts'
@@ -89,7 +90,7 @@ async function answerRegistry(request: HttpRequest, api: HttpApi, guard: Guard):
 
 function asApiError(error: unknown, { method, path }: HttpRequest, { log }: HttpApi): ApiError {
   if (error instanceof ApiError) return error
-  const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  const cause = stackOfError(error)
   log.error('an HTTP request failed unexpectedly; please report this', { method, path, cause })
   return new ApiError('INTERNAL', "internal error; see the node's log")
 }

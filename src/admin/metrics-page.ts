@@ -1,6 +1,7 @@
 // GET /metrics, for Prometheus. Scrapers come from other machines, so only `http.metrics=rights` guards it. It is
 // written a little in each turn of the event loop: a node with thousands of partitions must not make its clients wait.
 
+import { stackOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { type SeriesFilter, TEXT_FORMAT_TYPE, textFormat } from '../base/metrics/text-format.ts'
 import type { Env } from '../env/env.ts'
@@ -58,7 +59,7 @@ async function* pieces(
     }
     yield text
   } catch (error) {
-    const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    const cause = stackOfError(error)
     log.error('a metric could not be read; please report this', { cause })
     throw error
   }

@@ -1,5 +1,6 @@
 // A backup: one base that is kept up to date, and now and then a new one, which takes over once it is complete.
 
+import { messageOfError } from '../base/error-text.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import { backupCounts } from './backup-counts.ts'
 import type { BackupProblem } from './backup-problems.ts'
@@ -200,7 +201,7 @@ export class BackupRun {
   /** The present one goes on without a new one for a while. */
   async #later(running: Running, error: unknown): Promise<undefined> {
     const { env } = this.#options
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOfError(error)
     env.log.warn('failed to start a new copy of the backup; retrying', { reason })
     await this.#changed.until(() => this.#isEnding || running.isOver, LOOK_MS, env)
   }

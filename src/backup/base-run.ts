@@ -1,5 +1,6 @@
 // Keeps one base up to date: follows the cluster and writes what is new every few seconds.
 
+import { messageOfError } from '../base/error-text.ts'
 import { ClientError } from '../client/client-error.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import type { Cluster } from '../client/cluster.ts'
@@ -298,7 +299,7 @@ export class BaseRun {
       } catch (error) {
         // Without the metadata, new topics would be left out of a backup that reports no lag.
         if (error instanceof LaterMetadata) return this.#failure.reject(error)
-        const reason = error instanceof Error ? error.message : String(error)
+        const reason = messageOfError(error)
         this.#metadataFailure = reason
         this.#quietLog.warn('failed to read the cluster metadata over HTTP; retrying', { reason })
       }

@@ -3,6 +3,7 @@
 
 import { crc32c } from '../base/crc32c.ts'
 import { asOffset } from '../base/brand.ts'
+import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
 import type { CommittedOfGroup } from '../client/admin/all-offsets.ts'
 import { applyMetadata, EMPTY_METADATA, type MetadataState } from '../controller/metadata/metadata-state.ts'
@@ -142,7 +143,7 @@ function recordsIn(part: Uint8Array): readonly MetadataRecord[] {
     return recordsOfSnapshot(part)
   } catch (error) {
     // The bytes are as they were written.
-    const why = error instanceof Error ? error.message : String(error)
+    const why = messageOfError(error)
     throw new LaterMetadata(`use the version of Chronik that the cluster runs, or a later one: ${why}`, {
       cause: error,
     })

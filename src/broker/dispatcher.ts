@@ -2,6 +2,7 @@
 // version that is not in it ends the connection, but for ApiVersions, whose answer tells the client what it may send.
 
 import { assert } from '../base/assert.ts'
+import { stackOfError } from '../base/error-text.ts'
 import type { Logger } from '../env/env.ts'
 import { API_VERSIONS_KEY, carriesRecords, PRODUCE_KEY } from '../protocol/api-keys.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
@@ -217,11 +218,7 @@ function charged<Response>(
 }
 
 function report(log: Logger, api: string, version: number, error: unknown): void {
-  log.error('a request failed unexpectedly', {
-    api,
-    version,
-    error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-  })
+  log.error('a request failed unexpectedly', { api, version, error: stackOfError(error) })
 }
 
 function response(chunks: readonly Uint8Array[], redirects: boolean, onSent: (() => void) | undefined): Answer {

@@ -2,6 +2,7 @@
 // keeps the state of the others for the next start, and makes room on a full disk.
 
 import type { BrokerConfigs } from '../base/config/broker-configs.ts'
+import { stackOfError } from '../base/error-text.ts'
 import { type Env, type Timer, TIMER_MS_MAX } from '../env/env.ts'
 import { sleepFor } from '../env/retry.ts'
 import type { Partition } from '../partition/partition.ts'
@@ -111,9 +112,7 @@ export class Housekeeping {
         .run()
         .catch((error: unknown) => {
           if (this.#closed) return
-          this.#services.env.log.error('housekeeping failed and will be tried again', {
-            error: error instanceof Error ? (error.stack ?? error.message) : String(error),
-          })
+          this.#services.env.log.error('housekeeping failed and will be tried again', { error: stackOfError(error) })
         })
         .finally(() => {
           if (!this.#closed) this.#schedule(chore)

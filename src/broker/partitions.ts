@@ -3,6 +3,7 @@
 
 import type { TopicConfigs } from '../base/config/topic-configs.ts'
 import type { LeaderEpoch, NodeId } from '../base/brand.ts'
+import { stackOfError } from '../base/error-text.ts'
 import { Level } from '../base/format-level.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import {
@@ -16,7 +17,6 @@ import { hasVoter, holdersOf, membershipOf } from '../controller/reassignment/me
 import type { Env } from '../env/env.ts'
 import { Limiter } from '../env/limiter.ts'
 import { TurnQueue } from '../env/turn-queue.ts'
-import { errorText } from '../partition/background.ts'
 import { Partition } from '../partition/partition.ts'
 import type { GroupCoordinatorControl } from '../groups/group-api.ts'
 import { mayDeleteReplica } from '../raft/removal.ts'
@@ -361,7 +361,7 @@ export class Partitions {
 
   #logFailure(message: string, { name }: TopicImage, partition: number, error: unknown): void {
     if (this.#closed) return
-    this.#env.log.error(message, { topic: name, partition, error: errorText(error) })
+    this.#env.log.error(message, { topic: name, partition, error: stackOfError(error) })
   }
 
   /** Law R7: a descriptor names the initial voters only. Empty replicas that took the present ones for it could elect each other. */

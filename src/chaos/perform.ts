@@ -3,6 +3,7 @@
 import { accessSync, constants, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { messageOfError } from '../base/error-text.ts'
 import { Failure, usage } from '../base/failure.ts'
 import { REPEAT_MS, onSignal } from '../env/node/signals.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
@@ -60,7 +61,7 @@ export function workDirectory(temporary: string): string {
   try {
     return mkdtempSync(path.join(temporary, 'chronik-chaos-'))
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
+    const why = messageOfError(error)
     throw new Failure(`can't create a directory for the nodes: ${why}; give a writable directory in TMPDIR`)
   }
 }
@@ -73,7 +74,7 @@ export async function prepareReports(directory: string): Promise<void> {
     await disk.makeDirectory(path.resolve(directory))
     accessSync(directory, constants.W_OK)
   } catch (error) {
-    throw usage(`--report: ${error instanceof Error ? error.message : String(error)}`)
+    throw usage(`--report: ${messageOfError(error)}`)
   }
 }
 

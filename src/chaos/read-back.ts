@@ -1,5 +1,6 @@
 // The last reading: the whole log by the project's own client and by librdkafka, and whether they found the same.
 
+import { messageOfError } from '../base/error-text.ts'
 import type { ClientEnv } from '../client/client-env.ts'
 import { nowMs } from './clients/load.ts'
 import { loadClients } from './clients/load-clients.ts'
@@ -57,6 +58,6 @@ function amount(
 }
 
 function textOf(error: unknown): string {
-  const text = error instanceof Error ? error.message : String(error)
+  const text = messageOfError(error)
   return /[.!?]$/.test(text) ? text : `${text}.`
 }

@@ -1,6 +1,7 @@
 // One run from its first node to its findings: a cluster, a topic, steady load, the rounds of the scenario, the last reading,
 // and the check of the whole history. Whatever goes wrong on the way, what was found until then is handed over.
 
+import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
 import { nodeEnv } from '../env/node/node-env.ts'
 import { raceTimeout } from '../env/retry.ts'
@@ -129,8 +130,7 @@ export class ChaosRun {
       await this.#disaster?.close()
       return undefined
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
-      return { how: 'not-recovered', text: sentence(`A consumer failed: ${why}`) }
+      return { how: 'not-recovered', text: sentence(`A consumer failed: ${messageOfError(error)}`) }
     }
   }
 
@@ -212,7 +212,7 @@ export class ChaosRun {
 }
 
 function endOf(error: unknown): ChaosEnd {
-  const text = error instanceof Error ? error.message : String(error)
+  const text = messageOfError(error)
   if (error instanceof Stopped) return { how: 'interrupted', text }
   if (error instanceof NotRecovered || error instanceof PipelineStalled)
     return { how: 'not-recovered', text: sentence(text) }

@@ -3,6 +3,7 @@
 import { spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs'
 import path from 'node:path'
+import { messageOfError } from '../base/error-text.ts'
 import { Failure } from '../base/failure.ts'
 import { run } from './processes/process.ts'
 
@@ -107,6 +108,6 @@ async function mount(...args: readonly string[]): Promise<string | undefined> {
     const { code, stderr } = await run('mount', args)
     return code === 0 ? undefined : (stderr.trim().split('\n')[0] ?? `mount ended with ${code}`)
   } catch (error) {
-    return error instanceof Error ? error.message : String(error)
+    return messageOfError(error)
   }
 }

@@ -1,6 +1,7 @@
 // What a scenario works with: it breaks nodes and mends them, waits, and says which phase it is in. Everything is noted in the
 // journal, and told to the view.
 
+import { messageOfError } from '../base/error-text.ts'
 import type { Prng } from '../env/sim/prng.ts'
 import { nowMs } from './clients/load.ts'
 import type { Driver, RunningLoad } from './clients/driver.ts'
@@ -227,8 +228,7 @@ export class Stage {
     try {
       await subject.mend(one.node, mend)
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
-      throw new NotRecovered(`Node ${one.node} could not be recovered (${mend}): ${why}`)
+      throw new NotRecovered(`Node ${one.node} could not be recovered (${mend}): ${messageOfError(error)}`)
     }
     if (mend === 'restart' && !one.isOver) one.recoveryMs = nowMs() - one.toMs
     view.note(`node ${one.node} ${mended[mend]}`)

@@ -2,6 +2,7 @@
 // wrongly).
 
 import { Command, CommanderError } from 'commander'
+import { stackOfError } from '../base/error-text.ts'
 import { commands, type CommandEntry } from './commands.ts'
 import { terminalText } from './terminal/terminal-text.ts'
 import { Failure } from '../base/failure.ts'
@@ -82,7 +83,7 @@ function report(error: unknown): 0 | 1 | 2 {
     process.stderr.write(`chronik: ${terminalText(error.message)}\n`)
     return error.exitCode
   }
-  const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  const text = stackOfError(error)
   process.stderr.write(`chronik: unexpected failure, please report it\n${terminalText(text)}\n`)
   return 1
 }

@@ -1,6 +1,7 @@
 // Records as text: JSON in, for `produce`; lines out, for `consume`. JSON lines carry everything, and what `consume --json` prints
 // `produce --json` takes.
 
+import { messageOfError } from '../base/error-text.ts'
 import type { ConsumedRecord } from '../client/consumer/consumer.ts'
 import type { ProducerRecord } from '../client/producer/producer-placement.ts'
 import { parsePointInTime } from '../base/point-in-time.ts'
@@ -95,7 +96,7 @@ export function recordFromJson(text: string, line: number, defaults: RecordDefau
   try {
     parsed = JSON.parse(text)
   } catch (error) {
-    throw wrong(`invalid JSON (${error instanceof Error ? error.message : String(error)})`)
+    throw wrong(`invalid JSON (${messageOfError(error)})`)
   }
   if (typeof parsed !== 'object' || parsed === null || Array.isArray(parsed)) {
     throw wrong(`not a JSON object; expected {"key": …, "value": …, "headers": {…}, "partition": …, "timestamp": …}`)

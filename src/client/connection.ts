@@ -2,6 +2,7 @@
 // it opens. A timeout measures lack of progress: only the oldest request's timeout runs, and it starts again whenever bytes
 // arrive. A request that times out takes the connection down, since every later answer would wait behind it.
 
+import { messageOfError } from '../base/error-text.ts'
 import { Level, LEVEL_FEATURE } from '../base/format-level.ts'
 import type { Connection, NetAddress } from '../env/network.ts'
 import type { Timer } from '../env/env.ts'
@@ -136,7 +137,7 @@ export class BrokerConnection {
       const how = tls === undefined ? { timeoutMs } : { timeoutMs, tls }
       connection = await env.network.connect(address, how)
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
+      const why = messageOfError(error)
       throw new RequestError('not-sent', why, { cause: error })
     }
     const opened = new BrokerConnection(env, address, options, connection)
@@ -148,8 +149,7 @@ export class BrokerConnection {
       if (error instanceof ClientError) {
         throw new ClientError(error.code, `${format(address)}: ${error.message}`)
       }
-      const why = error instanceof Error ? error.message : String(error)
-      throw new RequestError('not-sent', `${format(address)}: ${why}`, { cause: error })
+      throw new RequestError('not-sent', `${format(address)}: ${messageOfError(error)}`, { cause: error })
     }
     return opened
   }
@@ -416,7 +416,7 @@ export class BrokerConnection {
     try {
       return decode()
     } catch (error) {
-      const message = `${format(this.address)}: ${error instanceof Error ? error.message : String(error)}`
+      const message = `${format(this.address)}: ${messageOfError(error)}`
       this.#end(message, 'malformed')
       throw new RequestError('malformed', message, { cause: error })
     }

@@ -1,10 +1,12 @@
 // SASL authentication of a connection (KIP-152).
 
+import { messageOfError } from '../base/error-text.ts'
+import { tryDecodeUtf8 } from '../base/try-parse.ts'
 import type { Random } from '../env/env.ts'
 import { ErrorCode, errorMessage } from '../protocol/error-codes.ts'
 import { saslAuthenticate } from '../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../protocol/messages/sasl-handshake.ts'
-import { plainToken, utf8 } from '../security/sasl/plain.ts'
+import { plainToken } from '../security/sasl/plain.ts'
 import { ScramClient } from '../security/sasl/scram-client.ts'
 import { SCRAM_MECHANISMS, type ScramMechanism } from '../security/sasl/scram-credential.ts'
 import { ClientError } from './client-error.ts'
@@ -47,7 +49,7 @@ export async function logIn(connection: SaslConnection, login: ClientLogin, rand
   const exchange = async (message: Uint8Array | string): Promise<string> => {
     const answer = await connection.request(saslAuthenticate, () => ({ authBytes: Buffer.from(message) }))
     lifetimeMs = answer.sessionLifetimeMs
-    if (answer.errorCode === ErrorCode.NONE) return utf8(answer.authBytes) ?? ''
+    if (answer.errorCode === ErrorCode.NONE) return tryDecodeUtf8(answer.authBytes) ?? ''
     const who = login.mechanism === 'OAUTHBEARER' ? 'the OAuth token' : `user ${login.user}`
     throw new ClientError('refused', `${who}: ${answer.errorMessage ?? errorMessage(answer.errorCode)}`)
   }
@@ -88,7 +90,6 @@ function scramStep<T>(step: () => T): T {
   try {
     return step()
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
-    throw new ClientError('refused', `SASL authentication failed: ${why}`)
+    throw new ClientError('refused', `SASL authentication failed: ${messageOfError(error)}`)
   }
 }

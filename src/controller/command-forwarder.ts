@@ -2,6 +2,7 @@
 // node, too, has applied the change.
 
 import type { NodeId } from '../base/brand.ts'
+import { messageOfError } from '../base/error-text.ts'
 import { Level } from '../base/format-level.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { poll, raceTimeout } from '../env/retry.ts'
@@ -84,7 +85,7 @@ export class CommandForwarder {
       if (isNotController(result)) return { done: false, result }
       if (await this.#applied(answer.offset)) return { done: true, result }
     } catch (error) {
-      why = error instanceof Error ? error.message : String(error)
+      why = messageOfError(error)
     }
     // The command may have been done, or may be yet, so it must not be repeated in the client's name.
     const unconfirmed = failed('REQUEST_TIMED_OUT', `The change was not confirmed and may still take effect: ${why}.`)

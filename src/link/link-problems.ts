@@ -1,5 +1,6 @@
 // Collects what a link process could not copy, and how long ago each kind of metadata was last copied.
 
+import { messageOfError } from '../base/error-text.ts'
 import { KIND_TITLES, type LinkProblem, type ProblemKind } from '../base/link-report.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import { isoTimeOf } from '../objects/iso-time.ts'
@@ -14,8 +15,6 @@ interface Part {
   /** The source's state at this time was copied, apart from `problems`. */
   copied: { readonly monotonicMs: number; readonly text: string } | undefined
 }
-
-export const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 export class LinkProblems {
   readonly #clock: Clock
@@ -59,7 +58,7 @@ export class LinkProblems {
   }
 
   failed(kind: ProblemKind, error: unknown): void {
-    const reason = reasonOf(error)
+    const reason = messageOfError(error)
     this.#partOf(kind).failure = reason
     if (kind === 'topic') this.#outage ??= { sinceMs: this.#clock.monotonicMs(), reason }
   }

@@ -1,5 +1,6 @@
 // A running link (decision 0052): the record path, and loops that discover topics, copy group offsets, and store progress and problems.
 
+import { messageOfError } from '../base/error-text.ts'
 import { Condition } from '../env/condition.ts'
 import { Level } from '../base/format-level.ts'
 import type { LinkProblem, ProblemKind } from '../base/link-report.ts'
@@ -14,7 +15,7 @@ import { LinkStateWriter } from './copy/state-writer.ts'
 import { type DiscoveryOptions, TopicDiscovery } from './copy/topic-discovery.ts'
 import { DestinationLevel } from './destination-level.ts'
 import { COMPLETE_ADVICE, LinkCompletion } from './link-completion.ts'
-import { LinkProblems, reasonOf } from './link-problems.ts'
+import { LinkProblems } from './link-problems.ts'
 import { isOperatingError, type LinkProgress } from './link-types.ts'
 import { ReportWriter } from './report-writer.ts'
 
@@ -250,7 +251,7 @@ export class LinkRun {
   }
 
   #warn(task: string, error: unknown): void {
-    this.#quietLog.warn(`the link could not ${task}`, { reason: reasonOf(error) })
+    this.#quietLog.warn(`the link could not ${task}`, { reason: messageOfError(error) })
   }
 
   #pause(delayMs: number, isDue = () => false): Promise<void> {

@@ -1,6 +1,7 @@
 // The two ways in which linked topics become writable. Both can be repeated after any failure, and throw LinkError (such as
 // PromotionRefused and PromotionUnfinished), KafkaError or RequestError.
 
+import { messageOfError } from '../base/error-text.ts'
 import { problemsIn, summarize } from '../base/link-report.ts'
 import { LinkPhase } from '../base/topic-link.ts'
 import { retrying } from '../client/retrying.ts'
@@ -83,7 +84,7 @@ async function drainAndRelease(
     const released = await releaseTopics(options.destination, linked)
     // Only the source could fence its producers, and the link never writes to it.
     const late = await changes().catch((error: unknown) => {
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOfError(error)
       options.log.warn('the topics are promoted, but the source could not be checked for late writes', { reason })
       return []
     })

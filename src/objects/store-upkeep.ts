@@ -1,6 +1,7 @@
 // What a node does for its object store in the background: it checks the store at startup, and aborts abandoned multipart uploads now and
 // then. The node serves whatever comes of either, so that a fault of the store does not become an outage of the cluster.
 
+import { stackOfError } from '../base/error-text.ts'
 import type { Env, Timer } from '../env/env.ts'
 import type { CheckedStore } from './checked-store.ts'
 import { ObjectStoreError } from './object-store.ts'
@@ -56,5 +57,5 @@ export function startStoreUpkeep(
 
 function textOf(error: unknown): string {
   if (error instanceof ObjectStoreError) return error.message
-  return error instanceof Error ? (error.stack ?? error.message) : String(error)
+  return stackOfError(error)
 }

@@ -12,7 +12,3 @@ export function runLimited<Result>(limiter: Limiter, work: () => Promise<Result>
     })
   })
 }
-
-export function errorText(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? error.message) : String(error)
-}

@@ -1,6 +1,8 @@
 // Kafka's `ssl.principal.mapping.rules`: how the distinguished name of a certificate becomes the name of a user. A rule is DEFAULT, which
 // takes the name as it is, or `RULE:pattern/replacement/`, which may end with L or U. The first rule that fits the whole name counts.
 
+import { messageOfError } from '../base/error-text.ts'
+
 interface MappingRule {
   /** Undefined: the rule takes every name as it is. */
   readonly pattern: RegExp | undefined
@@ -60,8 +62,7 @@ function compiled(pattern: string, replacement: string): RegExp {
   try {
     groups = (new RegExp(`${pattern}|`).exec('')?.length ?? 1) - 1
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error)
-    throw new SyntaxError(`${pattern} is not a valid regular expression: ${why}`, { cause: error })
+    throw new SyntaxError(`${pattern} is not a valid regular expression: ${messageOfError(error)}`, { cause: error })
   }
   for (const [, digit] of replacement.matchAll(/\\.|\$(\d)/gs)) {
     if (digit === undefined || Number(digit) <= groups) continue

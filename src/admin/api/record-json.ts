@@ -1,5 +1,6 @@
 // Records as JSON: text where the bytes are text, else base64.
 
+import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 import type { RecordHeader } from '../../records/record-cursor.ts'
 import { ApiError } from '../errors.ts'
 import type { AnswerOf } from './operation.ts'
@@ -25,7 +26,7 @@ export function recordJson(record: Found): RecordJson {
 }
 
 function headerKeyJson(bytes: Uint8Array): { readonly key: string; readonly keyBase64?: string } {
-  const key = textOf(bytes)
+  const key = tryDecodeUtf8(bytes)
   if (key !== undefined) return { key }
   const buffer = Buffer.from(bytes)
   return { key: buffer.toString('utf8'), keyBase64: buffer.toString('base64') }
@@ -46,15 +47,7 @@ export function plainTextOf(bytes: Uint8Array): string | undefined {
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
   if (CONTROL.test(text)) return undefined
   // Invalid UTF-8 turns into replacement characters, which valid text may contain too.
-  return text.includes('\ufffd') ? textOf(bytes) : text
-}
-
-function textOf(bytes: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
-  } catch {
-    return undefined
-  }
+  return text.includes('\ufffd') ? tryDecodeUtf8(bytes) : text
 }
 
 /** What a caller gives for a record. Throws ApiError. */

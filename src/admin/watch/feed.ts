@@ -1,6 +1,7 @@
 // Server-sent events for everybody who watches the cluster. Something is asked and computed only while somebody does, once for all of
 // them; who does not keep up is cut off, so that nothing grows.
 
+import { stackOfError } from '../../base/error-text.ts'
 import type { Logger, Timer, Timers } from '../../env/env.ts'
 import { ApiError } from '../errors.ts'
 import type { ClusterWatch, Event } from './cluster-watch.ts'
@@ -93,7 +94,7 @@ export class Feed {
   /** What fails here is a defect: the readers are let go, so that they see it and come again. */
   #run(act: () => Promise<unknown>): void {
     act().catch((error: unknown) => {
-      const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
+      const cause = stackOfError(error)
       this.#options.log.error('the cluster stream failed unexpectedly; please report this', { cause })
       this.close()
     })

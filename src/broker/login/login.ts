@@ -4,6 +4,8 @@
 //   handshake → tokens → done        and with `connections.max.reauth.ms` again, as often as the client likes
 
 import type { BrokerConfigs } from '../../base/config/broker-configs.ts'
+import { stackOfError } from '../../base/error-text.ts'
+import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 import type { Clock, Random, Timers } from '../../env/env.ts'
 import type { MetadataImage } from '../../controller/metadata/metadata-image.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
@@ -11,7 +13,7 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { FailedLogins } from '../../security/audit.ts'
 import type { DelegationToken } from '../../security/delegation-token.ts'
 import type { Principal } from '../../security/principal.ts'
-import { readPlainToken, utf8 } from '../../security/sasl/plain.ts'
+import { readPlainToken } from '../../security/sasl/plain.ts'
 import { countsStill, type ScramCredential, type ScramMechanism } from '../../security/sasl/scram-credential.ts'
 import { ScramServer } from '../../security/sasl/scram-server.ts'
 import type { TokenSecrets } from '../token-secrets.ts'
@@ -144,7 +146,7 @@ export class Login {
       return await this.#authenticate(token, begunMs)
     } catch (error) {
       // Strangers send tokens: what nobody thought of must not end more than their connection.
-      const cause = error instanceof Error ? (error.stack ?? error.message) : String(error)
+      const cause = stackOfError(error)
       this.#options.quietLog.warn('SASL authentication failed unexpectedly; please report this', { cause })
       await this.#refuse('an internal error', begunMs)
       return undefined
@@ -203,7 +205,7 @@ export class Login {
   async #step({ scram, mechanism }: Extract<State, { kind: 'tokens' }>, token: Uint8Array): Promise<Step> {
     if (mechanism === 'OAUTHBEARER') return bearerStep(this.#options, token)
     if (scram !== undefined) {
-      const answer = scram.step(utf8(token) ?? '')
+      const answer = scram.step(tryDecodeUtf8(token) ?? '')
       if (answer.kind === 'refused') return answer
       const said = { token: new TextEncoder().encode(answer.text) }
       if (answer.kind === 'goes-on') return { kind: 'goes-on', ...said }

@@ -1,5 +1,6 @@
 // Requests to one node alone, whoever leads: what a client would do that still believes in an old leader.
 
+import { messageOfError } from '../../base/error-text.ts'
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../client/connection.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import { KafkaError } from '../../client/client-error.ts'
@@ -125,8 +126,7 @@ export class Direct {
       const [code, offset] = await ask()
       return { error: errorName(code), offset: code === 0 ? offset : -1, atMs: nowMs() }
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error)
-      return { error: `no answer: ${why}`, offset: -1, atMs: nowMs() }
+      return { error: `no answer: ${messageOfError(error)}`, offset: -1, atMs: nowMs() }
     }
   }
 

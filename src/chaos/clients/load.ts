@@ -10,6 +10,7 @@
 
 import { createInterface } from 'node:readline'
 import { performance } from 'node:perf_hooks'
+import { messageOfError } from '../../base/error-text.ts'
 
 export interface LoadArguments {
   readonly bootstrap: string
@@ -118,7 +119,7 @@ export class Load {
       (offset) => this.#settled(`ok ${n} ${offset} ${nowMs()}`),
       (error: unknown) => {
         const fate = error instanceof NotAcknowledged ? error.fate : 'unknown'
-        const text = error instanceof Error ? error.message : String(error)
+        const text = messageOfError(error)
         this.#settled(`no ${n} ${fate} ${nowMs()} ${text.replaceAll('\n', ' ')}`)
       },
     )

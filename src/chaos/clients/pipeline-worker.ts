@@ -1,6 +1,7 @@
 // One worker of the exactly-once pipeline. In each transaction it copies some input records to the output and commits the input's
 // offsets. It prints `ready`, then `committed` or `aborted` for each transaction, and ends with its standard input, or when it is fenced.
 
+import { messageOfError } from '../../base/error-text.ts'
 import { isTransient } from '../../client/client-error.ts'
 import { Cluster } from '../../client/cluster.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
@@ -97,6 +98,6 @@ async function work(): Promise<never> {
 for (const signal of ['SIGINT', 'SIGHUP'] as const) process.on(signal, () => undefined)
 process.stdin.on('end', () => process.exit(0)).resume()
 await work().catch((error: unknown) => {
-  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`)
+  process.stderr.write(`${messageOfError(error)}\n`)
   process.exit(1)
 })

@@ -1,5 +1,6 @@
 // Whether the output of the pipeline is exact: one record for each input record, and nothing else.
 
+import { tryParseJson } from '../../base/try-parse.ts'
 import type { Anomaly, AnomalyName, AnomalyRecord } from '../history/anomaly.ts'
 import { count } from '../report/words.ts'
 import type { OutputValue } from './worker-protocol.ts'
@@ -65,9 +66,5 @@ function keyOf({ partition, offset, token }: Omit<OutputValue, 'doomed'>): strin
 }
 
 function parsed(text: string): OutputValue | undefined {
-  try {
-    return (JSON.parse(text) as OutputValue | null) ?? undefined
-  } catch {
-    return undefined
-  }
+  return (tryParseJson(text) as OutputValue | null) ?? undefined
 }

@@ -9,6 +9,7 @@ import type { ApiErrorCode } from '../../admin/errors.ts'
 import type { ClusterStatus, PartitionPage, PartitionRow } from '../../admin/cluster-status.ts'
 import type { AcceptedLosses, Losses, LossRequest } from '../../admin/loss-admin.ts'
 import { hostPort, isLoopback } from '../../base/hosts.ts'
+import { tryParseJson } from '../../base/try-parse.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
 import { COMMAND_CONFIG_ENVIRONMENT, HTTP_ENVIRONMENT, TOKEN_ENVIRONMENT } from './access-variables.ts'
@@ -370,20 +371,12 @@ function wasConnected({ code }: NetError): boolean {
 }
 
 function outcomeOf({ status, body }: HttpAnswer, address: Address): Outcome {
-  const value = parsed(body)
+  const value = tryParseJson(body)
   if (typeof value !== 'object' || value === null) throw stranger(address)
   if (status === 200) return { kind: 'answer', value }
   const { error } = value as { readonly error?: Partial<ErrorBody> }
   if (error?.code === undefined || error.message === undefined) throw stranger(address)
   return { kind: 'error', error: { ...error, code: error.code, message: error.message } }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }
 
 function stranger(address: Address): Failure {

@@ -1,5 +1,6 @@
 // What `chronik consume` was asked for: which records, of which partitions, from where on, and how they are printed.
 
+import { messageOfError } from '../../base/error-text.ts'
 import { describeTopics, listTopics } from '../../client/admin/topics.ts'
 import type { Cluster, TopicInfo } from '../../client/cluster.ts'
 import type { ConsumedRecord } from '../../client/consumer/consumer.ts'
@@ -210,7 +211,7 @@ function patternOf(text: string): RegExp {
   try {
     return new RegExp(`^(?:${text})$`, 'u')
   } catch (error) {
-    throw usage(`--regex: ${error instanceof Error ? error.message : String(error)}`)
+    throw usage(`--regex: ${messageOfError(error)}`)
   }
 }
 

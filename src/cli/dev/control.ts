@@ -1,6 +1,7 @@
 // How the commands reach a running supervisor: it answers HTTP on a loopback port of its own, and has noted port and token
 // in `dev.json`, which only its user may read. (A Unix socket would do, but for its path of at most 100 bytes.)
 
+import { tryParseJson } from '../../base/try-parse.ts'
 import type { Http, HttpRequest, HttpResponse } from '../../env/http.ts'
 import { NetError, type NetListener } from '../../env/network.ts'
 import type { CallHttp } from '../connect/admin-client.ts'
@@ -56,7 +57,7 @@ export function listenForControl(
 
 function requestOf(request: HttpRequest, token: string): ControlRequest | undefined {
   if (request.method !== 'POST' || request.path !== PATH) return undefined
-  const body = parsed(request.body)
+  const body = tryParseJson(request.body)
   if (typeof body !== 'object' || body === null || !('token' in body)) return undefined
   if (body.token !== token || !('action' in body)) return undefined
   if (body.action === 'status') return { action: 'status' }
@@ -82,14 +83,6 @@ function json(status: number, answer: Answer): HttpResponse {
   return { status, contentType: 'application/json', body: JSON.stringify(answer) }
 }
 
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
-}
-
 /** Undefined where no supervisor answers at what was noted. Fails with what the supervisor refuses. */
 export async function askSupervisor(
   callHttp: CallHttp,
@@ -101,7 +94,7 @@ export async function askSupervisor(
       { host: HOST, port },
       { method: 'POST', path: PATH, body: { ...request, token }, timeoutMs: TIMEOUT_MS },
     )
-    const answer = parsed(body)
+    const answer = tryParseJson(body)
     // Somebody else has the port by now.
     if (status !== 200 || typeof answer !== 'object' || answer === null) return undefined
     const { error } = answer as Answer

@@ -3,6 +3,7 @@
 import { Failure, usage } from '../../base/failure.ts'
 import type { Address } from '../../base/given-values.ts'
 import { hostPort } from '../../base/hosts.ts'
+import { tryParseJson } from '../../base/try-parse.ts'
 import type { ClientEnv } from '../../client/client-env.ts'
 import { NetError } from '../../env/network.ts'
 import type { HttpAnswer, HttpCall } from '../../env/node/http-client.ts'
@@ -237,7 +238,7 @@ export class RegistryClient {
     if (status === 401 && entry.headers?.['authorization'] === undefined) {
       throw new Failure(hints.login)
     }
-    const value = parsed(body)
+    const value = tryParseJson(body)
     if (status === 200 && value !== undefined) return value
     const { error_code: code, message } = (value ?? {}) as Record<string, unknown>
     if (typeof code === 'number' && typeof message === 'string') {
@@ -247,13 +248,5 @@ export class RegistryClient {
     const at = hostPort(address)
     if (status === 401 || status === 403) throw new Failure(`${at} refused the credentials`)
     throw new NotARegistry(`${at} is not a schema registry (HTTP status ${status}); ${hints.address}`)
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }

@@ -3,6 +3,7 @@
 import type { Readiness } from '../../admin/cluster-admin.ts'
 import type { ReadyWhen } from '../../admin/health.ts'
 import { type ShardHealth, type ShardPage, shardPage } from '../../admin/metrics/shard-metrics.ts'
+import { stackOfError } from '../../base/error-text.ts'
 import { Failure } from '../../base/failure.ts'
 import { Metrics } from '../../base/metrics/registry.ts'
 import { VERSION } from '../../base/version.ts'
@@ -157,13 +158,13 @@ export class ShardNode implements ShardContext {
     try {
       this.#link.send({ kind: 'metrics', page: await shardPage(this.#metrics, this.index, this.#env.timers) })
     } catch (error) {
-      this.#env.log.error('a metric could not be read; please report this', { cause: stackOf(error) })
+      this.#env.log.error('a metric could not be read; please report this', { cause: stackOfError(error) })
     }
   }
 
   #fail(error: unknown, status: Partial<ShardStatus> = {}): void {
     const { message, exitCode } =
-      error instanceof Failure ? error : new Failure(`unexpected failure, please report it\n${stackOf(error)}`)
+      error instanceof Failure ? error : new Failure(`unexpected failure, please report it\n${stackOfError(error)}`)
     this.#report({ ...status, failure: { message, exitCode } })
     this.#link.exit(exitCode)
   }
@@ -188,5 +189,3 @@ function servingOf({ nodeId, listeners, http, registryAddress, admin }: Chronik)
   const members = nodes.length + joining.length
   return { nodeId, listeners: bannerListeners(listeners), http, registryAddress, level: level?.inForce ?? 0, members }
 }
-
-const stackOf = (error: unknown): string => (error instanceof Error ? (error.stack ?? error.message) : String(error))

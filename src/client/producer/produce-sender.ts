@@ -1,6 +1,7 @@
 // Carries batches to the leaders of their partitions: one request per node, several in flight, and an outcome for
 // every batch.
 
+import { messageOfError } from '../../base/error-text.ts'
 import { errorMessage, errorName, type ErrorName } from '../../protocol/error-codes.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
@@ -170,7 +171,7 @@ export class ProduceSender {
 
   #failed(batches: readonly ProduceBatch[], error: unknown, settle: Settle): void {
     const uncertain = error instanceof RequestError && error.mayBeDone
-    const message = error instanceof Error ? error.message : String(error)
+    const message = messageOfError(error)
     for (const batch of batches) {
       settle(
         batch,

@@ -4,6 +4,7 @@
 // One function, `#pump`, decides what to send. It runs whenever something may have changed: a batch is due, an answer
 // came, metadata or a producer id arrived, a time has passed.
 
+import { messageOfError } from '../../base/error-text.ts'
 import type { Timer } from '../../env/env.ts'
 import type { ErrorName } from '../../protocol/error-codes.ts'
 import { sequencePlus } from '../../records/batch-header.ts'
@@ -308,7 +309,7 @@ export class Producer {
 
   /** Nothing can be sent at all. */
   #failAll(error: unknown): void {
-    const message = error instanceof Error ? error.message : String(error)
+    const message = messageOfError(error)
     for (const queue of this.#queues.values()) {
       queue.closeOpen()
       for (const batch of queue.expired(Infinity)) {

@@ -2,6 +2,7 @@
 // failure of a whole request the epoch is uncertain, so the session ends and closes its connection; the node then releases its records.
 
 import { assert } from '../../base/assert.ts'
+import { messageOfError } from '../../base/error-text.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { type AcknowledgeType, shareAcknowledge, ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
@@ -245,6 +246,6 @@ function outcomeOfFailure(error: unknown): AcknowledgeOutcome {
     return acknowledgeOutcomeOf(error.code, error.explanation)
   }
   const isUnsent = error instanceof ClientError || (error instanceof RequestError && !error.mayBeDone)
-  const message = error instanceof Error ? error.message : String(error)
+  const message = messageOfError(error)
   return { kind: isUnsent ? 'refused' : 'unknown', message }
 }

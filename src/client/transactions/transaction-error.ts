@@ -1,5 +1,6 @@
 // The ways in which a transactional producer fails. The kind says what became of the transaction and what the caller may do next.
 
+import { messageOfError } from '../../base/error-text.ts'
 import { ErrorCode, type ErrorName } from '../../protocol/error-codes.ts'
 import { ClientError, isTransient, KafkaError, RequestError } from '../client-error.ts'
 import { ProduceError } from '../producer/produce-batch.ts'
@@ -21,7 +22,7 @@ export class TransactionError extends Error {
   readonly error: ErrorName | undefined
 
   constructor(kind: TransactionFailure, cause: unknown) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause })
+    super(messageOfError(cause), { cause })
     this.kind = kind
     this.error = errorNameOf(cause)
   }

@@ -1,6 +1,7 @@
 // Copies the committed offsets of consumer groups and the start offsets of share groups.
 
 import { assert } from '../../base/assert.ts'
+import { messageOfError } from '../../base/error-text.ts'
 import type { CommittedOfGroup } from '../../client/admin/all-offsets.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { RequestLane } from '../../client/cluster.ts'
@@ -11,7 +12,6 @@ import { retrying } from '../../client/retrying.ts'
 import { shareOffsetsAt } from '../../client/share/admin-share-offsets.ts'
 import { ErrorCode, errorMessage, isRetriable } from '../../protocol/error-codes.ts'
 import { commitLinkedOffsets } from '../../protocol/messages/link.ts'
-import { reasonOf } from '../link-problems.ts'
 import { isOperatingError, type LinkOptions } from '../link-types.ts'
 import type { PartitionCopy } from './partition-copy.ts'
 
@@ -35,7 +35,7 @@ const BEHIND =
 
 /** Leaves out the group's name, so that groups with the same problem are listed together. */
 const groupReason = (error: unknown): string =>
-  error instanceof KafkaError ? `${error.error}: ${errorMessage(error.code)}` : reasonOf(error)
+  error instanceof KafkaError ? `${error.error}: ${errorMessage(error.code)}` : messageOfError(error)
 
 export const unreadableReason = (error: unknown): string =>
   error instanceof KafkaError && error.error === 'GROUP_AUTHORIZATION_FAILED'

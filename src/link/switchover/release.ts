@@ -2,6 +2,7 @@
 // the leaders seal their logs with abort markers, and the controller records where the sealed logs end.
 
 import { assert } from '../../base/assert.ts'
+import { messageOfError } from '../../base/error-text.ts'
 import { LinkPhase, type PartitionLink, unreportedPartition, WITHOUT_SEALING } from '../../base/topic-link.ts'
 import { KafkaError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -10,7 +11,6 @@ import { retrying } from '../../client/retrying.ts'
 import { ErrorCode, errorName, isRetriable } from '../../protocol/error-codes.ts'
 import { LinkAction, writeLinked } from '../../protocol/messages/link.ts'
 import { alterLinks, type AskedChange, describeLinks } from '../link-state.ts'
-import { reasonOf } from '../link-problems.ts'
 import { isOperatingError, type LinkedTopic, type Promotion } from '../link-types.ts'
 
 export type Released = Pick<Promotion, 'promoted' | 'aborted' | 'unfinished'>
@@ -82,7 +82,7 @@ async function runStep(
       const key = keyOf({ topic: topic.name, partition: before.index })
       const [end, code] = [ends.get(key), errors.get(key)]
       if (end !== undefined) partitions.set(before.index, stateAt(end, before))
-      else reasons.push(`partition ${before.index}: ${code === undefined ? reasonOf(failure) : errorName(code)}`)
+      else reasons.push(`partition ${before.index}: ${code === undefined ? messageOfError(failure) : errorName(code)}`)
     }
     if (reasons.length === 0) return { ...topic, partitions }
     unfinished.set(topic.name, reasons.join('; '))

@@ -8,12 +8,13 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
+import { stackOfError } from '../../base/error-text.ts'
 import { comparePositions, type Position } from '../../base/position.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
 import { nextOffsetAt } from '../../records/batch-header.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
-import { errorText, runLimited } from '../background.ts'
+import { runLimited } from '../background.ts'
 import { batchEnd, eachBatch } from '../batches.ts'
 import { ProducerState } from './producer-state.ts'
 import { readOrSkip, SavedProducers } from './saved-producers.ts'
@@ -277,7 +278,7 @@ export class ProducerTracker {
 
   #saveSnapshotLater(): void {
     this.#saveSnapshot().catch((error: unknown) => {
-      this.#logger.error('a producer snapshot could not be saved', { error: errorText(error) })
+      this.#logger.error('a producer snapshot could not be saved', { error: stackOfError(error) })
     })
   }
 
@@ -312,7 +313,7 @@ export class ProducerTracker {
       // The log stays readable; idempotent produce and `read_committed` reads of transactions are refused until a rebuild succeeds.
       this.#failedAtMs = this.#clock.monotonicMs()
       this.#failedWithoutTransactions = this.state.ledger.isUnused
-      this.#logger.error('producer state could not be rebuilt from the log', { error: errorText(error) })
+      this.#logger.error('producer state could not be rebuilt from the log', { error: stackOfError(error) })
     })
   }
 

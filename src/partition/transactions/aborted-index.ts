@@ -6,6 +6,7 @@
 import { assert } from '../../base/assert.ts'
 import { asOffset, type Offset } from '../../base/brand.ts'
 import { NO_EPOCH } from '../../base/epoch-table.ts'
+import { stackOfError } from '../../base/error-text.ts'
 import type { Position } from '../../base/position.ts'
 import type { Clock, Logger } from '../../env/env.ts'
 import type { Limiter } from '../../env/limiter.ts'
@@ -14,7 +15,7 @@ import { isOfTransactionAt, markerAt } from '../../records/markers.ts'
 import type { AbortedRange } from '../../replicated-log/remote-log.ts'
 import type { ReplicatedLog } from '../../replicated-log/replicated-log.ts'
 import { StoreError } from '../../storage/store.ts'
-import { errorText, runLimited } from '../background.ts'
+import { runLimited } from '../background.ts'
 import type { ProducerTracker } from '../producers/producer-tracker.ts'
 import { readOrSkip } from '../producers/saved-producers.ts'
 import { type AbortedCheckpoint, decodeAbortedCheckpoint, encodeAbortedCheckpoint } from './aborted-checkpoint.ts'
@@ -97,7 +98,7 @@ export class AbortedIndex {
       if (list !== this.#list) return
       this.#reset()
       this.#failedAtMs = clock.monotonicMs()
-      logger.error('the aborted index could not be rebuilt from the log', { error: errorText(error) })
+      logger.error('the aborted index could not be rebuilt from the log', { error: stackOfError(error) })
     })
     return this.#loading
   }
@@ -111,7 +112,7 @@ export class AbortedIndex {
     return found.catch((error: unknown) => {
       // The log start may have passed the file, which is then deleted.
       this.#checkCovers(list, from, to)
-      this.#options.logger.warn('the aborted index is rebuilt', { error: errorText(error) })
+      this.#options.logger.warn('the aborted index is rebuilt', { error: stackOfError(error) })
       void this.#log.txnIndex.discard()
       void this.load()
       throw error
@@ -314,7 +315,7 @@ export class AbortedIndex {
       })
       if (isSaved) list.markSaved(image)
     } catch (error) {
-      this.#options.logger.error('the aborted index could not be saved', { error: errorText(error) })
+      this.#options.logger.error('the aborted index could not be saved', { error: stackOfError(error) })
     }
     this.#isSaving = false
   }

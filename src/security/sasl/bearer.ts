@@ -1,6 +1,6 @@
 // The message of a login with OAUTHBEARER (RFC 7628): a token that somebody else has given to the client.
 
-import { utf8 } from './plain.ts'
+import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 
 /** Stands behind the header and behind each pair, and once more at the end. */
 const SEPARATOR = '\u0001'
@@ -19,7 +19,7 @@ const PARTS_MAX = 100
 
 /** Undefined for what is no such message. */
 export function readBearerToken(message: Uint8Array): BearerLogin | undefined {
-  const [header = '', ...parts] = (utf8(message) ?? '').split(SEPARATOR, PARTS_MAX + 1)
+  const [header = '', ...parts] = (tryDecodeUtf8(message) ?? '').split(SEPARATOR, PARTS_MAX + 1)
   if (parts.length >= PARTS_MAX) return undefined
   const pairs = parts.slice(0, -2)
   const isWhole = parts.length > 2 && parts.slice(-2).every((end) => end === '')

@@ -12,7 +12,7 @@ import {
   type JWTPayload,
   jwtVerify,
 } from 'jose'
-import { utf8 } from './plain.ts'
+import { tryDecodeUtf8 } from '../../base/try-parse.ts'
 
 export interface TokenRules {
   /** '' or none: any. */
@@ -96,7 +96,7 @@ export class TokenKeySet {
 function keysIn(bytes: Uint8Array): JWK[] {
   let set: unknown
   try {
-    set = JSON.parse(utf8(bytes) ?? '')
+    set = JSON.parse(tryDecodeUtf8(bytes) ?? '')
   } catch {
     // The parser's message quotes the text, and a wrong path may have led to a secret.
     throw new SyntaxError('it is not a JSON Web Key Set')

@@ -1,5 +1,7 @@
 // The one message of a login with PLAIN (RFC 4616): the name and the password as they are.
 
+import { tryDecodeUtf8 } from '../../base/try-parse.ts'
+
 export interface PlainLogin {
   readonly user: string
   readonly password: string
@@ -7,7 +9,7 @@ export interface PlainLogin {
 
 /** Undefined for what is no such message, or wants to act under the name of another user. */
 export function readPlainToken(token: Uint8Array): PlainLogin | undefined {
-  const text = utf8(token)
+  const text = tryDecodeUtf8(token)
   const [authorizationId, user, password, ...more] = text?.split('\0') ?? []
   if (authorizationId === undefined || !user || !password || more.length > 0) return undefined
   if (authorizationId !== '' && authorizationId !== user) return undefined
@@ -16,12 +18,3 @@ export function readPlainToken(token: Uint8Array): PlainLogin | undefined {
 
 export const plainToken = ({ user, password }: PlainLogin): Uint8Array =>
   new TextEncoder().encode(`\0${user}\0${password}`)
-
-/** Undefined for bytes that are no text. */
-export function utf8(bytes: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes)
-  } catch {
-    return undefined
-  }
-}

@@ -2,6 +2,7 @@
 // it is urgent, and all of it can be done again: whatever fails is tried the next time.
 
 import type { TopicConfigs } from '../../base/config/topic-configs.ts'
+import { stackOfError } from '../../base/error-text.ts'
 import type { Metrics } from '../../base/metrics/registry.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -160,7 +161,7 @@ export class TierCleaner {
         .catch((error: unknown) => {
           if (this.#closed) return
           this.#options.env.log.error('cleanup of the bucket failed unexpectedly; retrying', {
-            error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+            error: stackOfError(error),
           })
         })
         .finally(() => {

@@ -4,6 +4,7 @@
 // replicas that repair at the same time write the same records. An upload that races with the segment's expiry leaves an orphan.
 
 import type { LogId, Offset } from '../../base/brand.ts'
+import { stackOfError } from '../../base/error-text.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError, PIECE_BYTES } from '../../objects/object-store.ts'
@@ -132,7 +133,7 @@ export class SegmentRepair {
     if (error instanceof ObjectStoreError || error instanceof StoreError || error instanceof LogChanged) {
       this.#quietLog.warn(message, { partition, error: error.message })
     } else {
-      const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+      const text = stackOfError(error)
       this.#options.env.log.error(message, { partition, error: text })
     }
   }

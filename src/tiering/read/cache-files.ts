@@ -2,6 +2,7 @@
 // folder: what is read back is checked by who reads it, as what comes from the bucket is. Records that clients write need the disk more:
 // the files go before it is short of room.
 
+import { messageOfError } from '../../base/error-text.ts'
 import type { Disk } from '../../env/disk.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import { isDiskError, unlinkIfThere } from '../../storage/files.ts'
@@ -176,9 +177,7 @@ export class CacheFiles {
   #failed(error: unknown): void {
     if (this.#closed) return
     if (this.#pause === undefined && !isDiskError(error, 'ENOSPC')) {
-      this.#env.log.warn('the tiered read cache cannot write to disk', {
-        error: error instanceof Error ? error.message : String(error),
-      })
+      this.#env.log.warn('the tiered read cache cannot write to disk', { error: messageOfError(error) })
     }
     this.#rest()
   }

@@ -5,6 +5,7 @@
 
 import { asOffset, type LogId, type Offset } from '../../base/brand.ts'
 import type { EpochTable } from '../../base/epoch-table.ts'
+import { messageOfError } from '../../base/error-text.ts'
 import type { TierState } from '../../base/tier-state.ts'
 import type { QuietLog } from '../../env/quiet-log.ts'
 import { type ObjectStore, ObjectStoreError } from '../../objects/object-store.ts'
@@ -181,7 +182,7 @@ export class TierReader implements RemoteLog {
     this.#shared.log.warn('a read from tiered storage failed; consumers will retry', {
       ...this.#names,
       ...where,
-      error: error instanceof Error ? error.message : String(error),
+      error: messageOfError(error),
     })
   }
 
