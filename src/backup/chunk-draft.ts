@@ -3,6 +3,7 @@
 import { assert } from '../base/assert.ts'
 import { partitionPoint } from '../base/binary-search.ts'
 import { crc32c } from '../base/crc32c.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ByteRange, ObjectBody } from '../objects/object-store.ts'
 import { hasTransactionalBatch } from '../records/markers.ts'
 import { type ChunkIndex, encodeChunkIndex, type RecordPiece, type PartPlace } from './chunk-index.ts'
@@ -46,10 +47,8 @@ export class ChunkDraft {
   }
 
   take({ topicId, batches, ...taken }: TakenPiece): void {
-    const partitions = this.#topics.get(topicId) ?? new Map<number, DraftPiece[]>()
-    this.#topics.set(topicId, partitions)
-    const pieces = partitions.get(taken.partition) ?? []
-    partitions.set(taken.partition, pieces)
+    const partitions = getOrInsert(this.#topics, topicId, () => new Map<number, DraftPiece[]>())
+    const pieces = getOrInsert(partitions, taken.partition, () => [])
     const last = pieces.at(-1)
     this.#bytes += batches.length
     const isTransactional = hasTransactionalBatch(batches)

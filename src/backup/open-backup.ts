@@ -1,6 +1,7 @@
 // A backup as of one moment, for whoever reads it: what the cluster was, and where the records of each partition lie.
 
 import { crc32c } from '../base/crc32c.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { placeKey } from '../client/consumer/fetch-session.ts'
 import type { MetadataState } from '../controller/metadata/metadata-state.ts'
 import { GET_BYTES_MAX, type ObjectStore, ObjectStoreError } from '../objects/object-store.ts'
@@ -188,9 +189,7 @@ export class OpenBackup {
         if (topicIds !== 'all' && !topicIds.has(topicId)) continue
         for (const piece of pieces) {
           const key = placeKey({ topicId, partition: piece.partition })
-          const gathered = found.get(key) ?? new Gathered(topicId, piece.partition)
-          found.set(key, gathered)
-          gathered.add(piece, object, previousMs)
+          getOrInsert(found, key, () => new Gathered(topicId, piece.partition)).add(piece, object, previousMs)
         }
       }
       previousMs = index.writtenMs

@@ -1,5 +1,6 @@
 // Follows the transactions in the batches of a backup, to count those that a restore will abort.
 
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { batchesIn, isControlAt, isTransactionalAt, producerIdAt } from '../records/batch-header.ts'
 
 export class OpenTransactions {
@@ -10,8 +11,7 @@ export class OpenTransactions {
   add(partition: string, batches: Uint8Array): void {
     for (const at of batchesIn(batches)) {
       if (!isTransactionalAt(batches, at)) continue
-      const producers = this.#open.get(partition) ?? new Set<number>()
-      this.#open.set(partition, producers)
+      const producers = getOrInsert(this.#open, partition, () => new Set<number>())
       if (isControlAt(batches, at)) producers.delete(producerIdAt(batches, at))
       else producers.add(producerIdAt(batches, at))
     }

@@ -1,5 +1,6 @@
 // How far a backup is in each partition.
 
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { ChainTail } from './chain.ts'
 import type { ChunkIndex, BackupPage } from './chunk-index.ts'
 
@@ -54,8 +55,6 @@ export class Positions {
   }
 
   #set(topicId: string, partition: number, position: PositionIn): void {
-    const partitions = this.#topics.get(topicId) ?? new Map<number, PositionIn>()
-    partitions.set(partition, position)
-    this.#topics.set(topicId, partitions)
+    getOrInsert(this.#topics, topicId, () => new Map<number, PositionIn>()).set(partition, position)
   }
 }

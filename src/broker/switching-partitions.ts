@@ -2,6 +2,7 @@
 // have none. Status and metrics must not report these as offline, and must not hide an election that fails.
 
 import type { NodeId } from '../base/brand.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { PartitionImage } from '../controller/metadata/metadata-image.ts'
 import { hasMajority } from '../controller/reassignment/steps.ts'
 import type { Clock } from '../env/env.ts'
@@ -25,8 +26,7 @@ export class SwitchingPartitions {
     if (membership === undefined || step === undefined) return false
     if (![membership, step].every(({ voters }) => hasMajority(voters, this.#isUp))) return false
     const nowMs = this.#clock.monotonicMs()
-    const sinceMs = this.#sinceMs.get(step) ?? nowMs
-    this.#sinceMs.set(step, sinceMs)
+    const sinceMs = getOrInsert(this.#sinceMs, step, () => nowMs)
     return nowMs - sinceMs < ELECTION_MS_MAX
   }
 }

@@ -1,5 +1,6 @@
 // The secrets of delegation tokens, as this node computes them from its key: whoever shows one is who the token says.
 
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { MetadataView } from '../controller/metadata/metadata-view.ts'
 import { type DelegationToken, tokenCredential, tokenSecret } from '../security/delegation-token.ts'
 import type { ScramCredential, ScramMechanism } from '../security/sasl/scram-credential.ts'
@@ -51,9 +52,7 @@ export class TokenSecrets {
     if (!this.areEnabled || !tokens.has(id)) return undefined
     if (this.#computed.size > 2 * tokens.size) this.#forget(tokens)
     const { secret, credentials } = this.#of(id)
-    const credential = credentials.get(mechanism) ?? tokenCredential(mechanism, secret)
-    credentials.set(mechanism, credential)
-    return credential
+    return getOrInsert(credentials, mechanism, () => tokenCredential(mechanism, secret))
   }
 
   get #key(): string {

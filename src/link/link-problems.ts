@@ -1,6 +1,7 @@
 // Collects what a link process could not copy, and how long ago each kind of metadata was last copied.
 
 import { messageOfError } from '../base/error-text.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { KIND_TITLES, type LinkProblem, type ProblemKind } from '../base/link-report.ts'
 import type { Clock, Logger } from '../env/env.ts'
 import { isoTimeOf } from '../objects/iso-time.ts'
@@ -88,8 +89,6 @@ export class LinkProblems {
   }
 
   #partOf(kind: ProblemKind): Part {
-    const part = this.#parts.get(kind) ?? { problems: [], failure: undefined, copied: undefined }
-    this.#parts.set(kind, part)
-    return part
+    return getOrInsert(this.#parts, kind, () => ({ problems: [], failure: undefined, copied: undefined }))
   }
 }

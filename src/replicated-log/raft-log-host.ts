@@ -2,6 +2,7 @@
 
 import { assert } from '../base/assert.ts'
 import type { LeaderEpoch, LogId, NodeId } from '../base/brand.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Metrics } from '../base/metrics/registry.ts'
 import type { Host } from '../env/env.ts'
 import { mayDeleteReplica, tombstoneOf } from '../raft/removal.ts'
@@ -105,9 +106,7 @@ export class RaftLogHost implements LogHost {
     assert(!this.#closed, () => `open ${spec.id} on a closed host`)
     const open = this.#logs.get(spec.id)
     if (open !== undefined) return Promise.resolve(open)
-    const opening = this.#opening.get(spec.id) ?? this.#open(spec)
-    this.#opening.set(spec.id, opening)
-    return opening
+    return getOrInsert(this.#opening, spec.id, () => this.#open(spec))
   }
 
   async #open({ voters, clusterId, ...spec }: LogSpec): Promise<ReplicatedLog> {

@@ -2,6 +2,7 @@
 
 import type { OffsetsOfGroup } from '../backup/chunk-index.ts'
 import type { OpenBackup } from '../backup/open-backup.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { Coordinator } from '../client/coordinator.ts'
@@ -91,8 +92,7 @@ export class GroupPositions {
         metadata,
         offset: Math.min(offset, ends[partition] ?? 0),
       }))
-      const coordinator = this.#coordinators.get(group) ?? new Coordinator(this.#cluster, group)
-      this.#coordinators.set(group, coordinator)
+      const coordinator = getOrInsert(this.#coordinators, group, () => new Coordinator(this.#cluster, group))
       try {
         const { requestTimeoutMs } = this.#cluster
         if (isShareGroup) await resetShareOffsets(this.#cluster, group, offsets)

@@ -1,6 +1,7 @@
 // Sends copied batches to the leaders of their partitions, for a restore or a link. Each node gets a few requests at a time, each for many
 // partitions, and a partition has one write in flight.
 
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { isTransient, KafkaError, RequestError } from '../client/client-error.ts'
 import type { Cluster, NodeInfo, RequestLane } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'
@@ -124,8 +125,7 @@ export class RecordSender<P extends Sendable, Result> {
       }
       const { node } = leader
       if (this.#lanesOf(node).free.length === 0) continue
-      const request = requests.get(node.id) ?? new NextRequest<P>(node)
-      requests.set(node.id, request)
+      const request = getOrInsert(requests, node.id, () => new NextRequest<P>(node))
       try {
         request.add(partition, this.#host.partitionBytes)
       } catch (error) {

@@ -1,5 +1,6 @@
 // Writes restored batches with Produce requests. After a leader change or a lost response, the next response gives the log end offset.
 
+import { getOrInsert } from '../base/get-or-insert.ts'
 import { KafkaError } from '../client/client-error.ts'
 import type { Cluster } from '../client/cluster.ts'
 import type { BrokerConnection } from '../client/connection.ts'
@@ -57,8 +58,7 @@ export class RestoreSender {
         const context = `restore ${partition.topic}-${partition.partition}`
         const error = new KafkaError(ErrorCode.LEADER_NOT_AVAILABLE, context)
         const nowMs = host.cluster.env.clock.monotonicMs()
-        const sinceMs = this.#leaderlessSinceMs.get(partition) ?? nowMs
-        this.#leaderlessSinceMs.set(partition, sinceMs)
+        const sinceMs = getOrInsert(this.#leaderlessSinceMs, partition, () => nowMs)
         if (nowMs - sinceMs > LEADERLESS_MS_MAX) host.failed(error, partition)
         else host.delayed(error)
       },
@@ -115,8 +115,7 @@ export class RestoreSender {
   #hasTimedOut(partition: PartitionRestore): boolean {
     const { env, requestTimeoutMs } = this.#host.cluster
     const nowMs = env.clock.monotonicMs()
-    const sinceMs = this.#failingSinceMs.get(partition) ?? nowMs
-    this.#failingSinceMs.set(partition, sinceMs)
+    const sinceMs = getOrInsert(this.#failingSinceMs, partition, () => nowMs)
     return nowMs - sinceMs > requestTimeoutMs
   }
 }

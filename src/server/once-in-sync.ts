@@ -3,6 +3,7 @@
 
 import type { Readiness } from '../admin/cluster-admin.ts'
 import type { LogId } from '../base/brand.ts'
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Clock, Timers } from '../env/env.ts'
 import { RetryLoop } from '../env/retry.ts'
 import { Turns } from '../env/turns.ts'
@@ -97,8 +98,7 @@ export class OnceInSync {
       return inSync.includes(nodeId)
     }
     const nowMs = env.clock.monotonicMs()
-    const sinceMs = this.#leaderlessSinceMs.get(id) ?? nowMs
-    this.#leaderlessSinceMs.set(id, sinceMs)
+    const sinceMs = getOrInsert(this.#leaderlessSinceMs, id, () => nowMs)
     return nowMs - sinceMs >= LEADERLESS_MS_MAX
   }
 }

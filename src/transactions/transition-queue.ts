@@ -2,6 +2,7 @@
 // otherwise a timeout and an EndTxn could both decide its transaction. The commands that arrive meanwhile are decided one after the other
 // when that write is applied, and share the next one.
 
+import { getOrInsert } from '../base/get-or-insert.ts'
 import type { Clock } from '../env/env.ts'
 import { ErrorCode } from '../protocol/error-codes.ts'
 import { outcomeErrorCode } from '../replicated-log/coordinator-errors.ts'
@@ -98,8 +99,7 @@ export class TransitionQueue {
     const { shard, clock } = this.#options
     return new Promise((resolve) => {
       if (shard.unavailable !== ErrorCode.NONE) return resolve({ errorCode: shard.unavailable })
-      const lane = this.#lanes.get(id) ?? { waiting: [], writtenOffset: -1, isScheduled: false }
-      this.#lanes.set(id, lane)
+      const lane = getOrInsert(this.#lanes, id, () => ({ waiting: [], writtenOffset: -1, isScheduled: false }))
       const command = { ...asked, deadlineMs: clock.monotonicMs() + WAIT_MS_MAX, resolve }
       if (first) lane.waiting.unshift(command)
       else lane.waiting.push(command)

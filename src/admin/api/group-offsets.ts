@@ -1,5 +1,6 @@
 // The position of one group in each of its partitions: committed offsets, or for a share group its start offsets and delivery figures.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { partitionsWithoutCommit, unstartedQueue } from '../../client/admin/groups.ts'
 import type { Coordinator } from '../../client/coordinator.ts'
 import type { DescribedGroup } from '../../client/admin/group-descriptions.ts'
@@ -23,8 +24,7 @@ export async function offsetRowsOf(here: Here, group: DescribedGroup, coordinato
   const rows = await (group.type === 'share' ? shareRows(here, group) : consumerRows(here, group, coordinator))
   const byTopic = new Map<string, Record<number, OffsetRow>>()
   for await (const row of new Turns(here.timers).each(rows)) {
-    const ofTopic = byTopic.get(row.topic) ?? {}
-    byTopic.set(row.topic, ofTopic)
+    const ofTopic = getOrInsert(byTopic, row.topic, () => ({}))
     ofTopic[row.partition] = row
   }
   const topics = [...byTopic].toSorted(([a], [b]) => byCodeUnit(a, b))

@@ -1,5 +1,6 @@
 // Finds the operation that a request asks for, checks what it says, and answers what the handler gives.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Logger } from '../../env/env.ts'
 import type { HttpRequest, HttpResponse } from '../../env/http.ts'
 import type { AuditOutcome } from '../../security/audit.ts'
@@ -65,8 +66,7 @@ function hint({ status }: ApiError, { visit }: Caller): string {
 function routesOf(): readonly Route[] {
   const paths = new Map<string, Map<Method, Served>>()
   for (const [name, operation] of Object.entries(operations)) {
-    const byMethod = paths.get(operation.path) ?? new Map<Method, Served>()
-    paths.set(operation.path, byMethod)
+    const byMethod = getOrInsert(paths, operation.path, () => new Map<Method, Served>())
     byMethod.set(operation.method, { operation, handle: handlers[name as keyof typeof handlers] })
   }
   return [...paths].map(([path, byMethod]) => ({ segments: path.split('/'), byMethod }))

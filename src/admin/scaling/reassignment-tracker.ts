@@ -3,6 +3,7 @@
 
 import type { LogId, NodeId } from '../../base/brand.ts'
 import { LONG_MAX } from '../../base/config/definition.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { majorityOf } from '../../base/voter-set.ts'
 import type { ClusterProbe } from '../../controller/balance/survey.ts'
 import { METADATA_LOG_ID, METADATA_TOPIC, type MetadataImage } from '../../controller/metadata/metadata-image.ts'
@@ -166,8 +167,7 @@ export class ReassignmentTracker {
   #rateOf(id: LogId, bytesCopied: number, learners: readonly CatchUp[]): number {
     if (learners.length === 0) return 0
     const atMs = this.#options.env.clock.monotonicMs()
-    const first = this.#firstSeen.get(id) ?? { atMs, bytesCopied }
-    this.#firstSeen.set(id, first)
+    const first = getOrInsert(this.#firstSeen, id, () => ({ atMs, bytesCopied }))
     const [ms, bytes] = [atMs - first.atMs, bytesCopied - first.bytesCopied]
     if (ms >= RATE_WINDOW_MS.min && bytes > 0) return (1000 * bytes) / ms
     return sum(learners.map(({ bytesPerSecond }) => bytesPerSecond))

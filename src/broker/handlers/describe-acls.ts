@@ -1,5 +1,6 @@
 // DescribeAcls: the access rules that a filter finds.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { RequestOf, ResponseInputOf } from '../../protocol/message.ts'
 import type { describeAcls } from '../../protocol/messages/describe-acls.ts'
@@ -41,11 +42,7 @@ function byResource(rules: Iterable<AclBinding>): Resource[] {
   for (const rule of rules) {
     const { resourceType, resourceName, patternType, principal, host, operation } = rule
     const key = `${resourceType} ${patternType} ${resourceName}`
-    let resource = resources.get(key)
-    if (resource === undefined) {
-      resource = { resourceType, resourceName, patternType, acls: [] }
-      resources.set(key, resource)
-    }
+    const resource = getOrInsert(resources, key, () => ({ resourceType, resourceName, patternType, acls: [] }))
     resource.acls.push({ principal, host, operation, permissionType: rule.permission })
   }
   return [...resources.values()]

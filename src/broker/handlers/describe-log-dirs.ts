@@ -1,5 +1,6 @@
 // DescribeLogDirs: the bytes that partitions take on this node (KIP-113), the size of its disk and the room that is left there (KIP-827).
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { DiskError, type Disk } from '../../env/disk.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
@@ -50,9 +51,7 @@ export class DescribeLogDirsHandler extends BrokerHandler<Request, Response> {
     const { tiers } = this.services.controller.image
     for (const { topic, index, log } of this.#asked(request)) {
       const tier = tiers.get(log.id)
-      const described = topics.get(topic) ?? []
-      topics.set(topic, described)
-      described.push({
+      getOrInsert(topics, topic, () => []).push({
         partitionIndex: index,
         partitionSize: log.bytes,
         offsetLag: Math.max(0, log.highWatermark - log.logEnd.offset),

@@ -2,6 +2,7 @@
 // few seconds and for ever. So a commit is left out of the audit log only if it is what such a consumer sends: it continues a run of
 // commits on one connection, and only advances offsets that this run has committed before.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
 import { shortened } from '../../security/audit.ts'
 import type { RequestContext } from '../handler.ts'
@@ -39,8 +40,7 @@ export class OutsideCommits {
     groupId: string,
     offsets: ReadonlyMap<string, number>,
   ): 'audited' | 'last' | 'routine' {
-    const connection = this.#connections.get(onConnectionClosed) ?? this.#nextConnection++
-    this.#connections.set(onConnectionClosed, connection)
+    const connection = getOrInsert(this.#connections, onConnectionClosed, () => this.#nextConnection++)
     const key = `${connection} ${shortened(groupId)}`
     const nowMs = this.#clock.monotonicMs()
     const known = this.#take(key)

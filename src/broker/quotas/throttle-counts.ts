@@ -1,6 +1,7 @@
 // Who is made to wait: the metrics tell for how long and by which quota, whose names operators gave and the metadata has; the log names one
 // of the clients now and then.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { Counter, type Metrics } from '../../base/metrics/registry.ts'
 import type { Env } from '../../env/env.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -43,8 +44,7 @@ export class ThrottleCounts {
     const known = this.#byQuota.get(JSON.stringify(own))
     if (known !== undefined) return known.ms
     const key = JSON.stringify(otherwise)
-    const counted = this.#byQuota.get(key) ?? { labels: otherwise, ms: new Counter() }
-    this.#byQuota.set(key, counted)
+    const counted = getOrInsert(this.#byQuota, key, () => ({ labels: otherwise, ms: new Counter() }))
     return counted.ms
   }
 

@@ -3,6 +3,7 @@
 
 import { assert } from '../../base/assert.ts'
 import { messageOfError } from '../../base/error-text.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import type { ResponseOf } from '../../protocol/message.ts'
 import { type AcknowledgeType, shareAcknowledge, ShareSessionEpoch } from '../../protocol/messages/share-acknowledge.ts'
@@ -72,8 +73,7 @@ export class SessionWithNode {
     if (this.#hasEnded) return Promise.resolve(ENDED)
     assert(this.#epoch !== ShareSessionEpoch.OPEN, 'an acknowledgement before the first fetch')
     const id = idOf(partition.topicId, partition.partition)
-    const pending = this.#pending.get(id) ?? new PendingAcknowledgements(partition)
-    this.#pending.set(id, pending)
+    const pending = getOrInsert(this.#pending, id, () => new PendingAcknowledgements(partition))
     if (!this.#isFlushScheduled) {
       this.#isFlushScheduled = true
       this.#cluster.env.timers.soon(() => {

@@ -1,5 +1,7 @@
 // Sets of partitions, in the shape that records and messages share.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
+
 interface TopicPartitions {
   readonly topicId: string
   readonly partitions: readonly number[]
@@ -20,9 +22,8 @@ export function partitionCountOf(assignment: Assignment): number {
 export function lookupOf(assignment: Assignment): (topicId: string, partition: number) => boolean {
   const topics = new Map<string, Set<number>>()
   for (const { topicId, partitions } of assignment) {
-    const known = topics.get(topicId) ?? new Set()
+    const known = getOrInsert(topics, topicId, () => new Set())
     for (const partition of partitions) known.add(partition)
-    topics.set(topicId, known)
   }
   return (topicId, partition) => topics.get(topicId)?.has(partition) === true
 }

@@ -3,6 +3,7 @@
 // Members keep their partitions where that allows, because each change makes a client open or close a share session.
 
 import { assert } from '../../base/assert.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Assignment } from '../heartbeat/assignment.ts'
 import type { NamedPartitions } from './state-partitions.ts'
 
@@ -52,9 +53,7 @@ function poolsOf(members: readonly AssignableShareMember[], topics: readonly Nam
     const indexes = subscribers.get(topic.topicName) ?? []
     if (indexes.length === 0 || topic.partitions.length === 0) continue
     const key = indexes.join()
-    const pool = pools.get(key) ?? { members: indexes.map((i) => members[i]!), topics: [] }
-    pool.topics.push(topic)
-    pools.set(key, pool)
+    getOrInsert(pools, key, () => ({ members: indexes.map((i) => members[i]!), topics: [] })).topics.push(topic)
   }
   return pools.values()
 }

@@ -2,6 +2,7 @@
 
 import { assert, unreachable } from '../../base/assert.ts'
 import { partitionPoint } from '../../base/binary-search.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { RegistryConfig, RegistryMode, SchemaReference, SubjectVersion } from '../model.ts'
 import { contextOfSubject, GLOBAL_SCOPE, joinSubject, qualifySubject } from '../subjects.ts'
 import type { IdFloors, RegistryRecord } from './records.ts'
@@ -165,8 +166,7 @@ export class RegistryTable {
   }
 
   #noteId(context: string, id: number): ContextIds {
-    const ids = this.#ids.get(context) ?? { versions: new Map(), retired: new Map(), highest: 0 }
-    this.#ids.set(context, ids)
+    const ids = getOrInsert(this.#ids, context, () => ({ versions: new Map(), retired: new Map(), highest: 0 }))
     ids.highest = Math.max(ids.highest, id)
     return ids
   }

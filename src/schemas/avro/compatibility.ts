@@ -1,6 +1,7 @@
 // Whether a reader's schema resolves a writer's (Avro specification, "Schema Resolution"). The verdicts and rule names are those of
 // Apache Avro's Java checker, with which test/compat/schemas compares them.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { StepBudget } from '../errors.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
 import type { SchemaDifference } from '../schema.ts'
@@ -94,8 +95,7 @@ class Resolution {
   }
 
   #record(reader: AvroRecord, writer: AvroRecord): Differences {
-    const results = this.#records.get(reader) ?? new Map<AvroRecord, Differences>()
-    this.#records.set(reader, results)
+    const results = getOrInsert(this.#records, reader, () => new Map<AvroRecord, Differences>())
     const known = results.get(writer)
     if (known !== undefined) return known
     // A recursive pair is compatible unless something else in it is not.

@@ -3,6 +3,7 @@
 // follow is refused. As in Confluent's registry, `oneOf` counts as `anyOf`.
 
 import { RE2JS, RE2JSException } from 're2js'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { StepBudget } from '../errors.ts'
 import { type ExactJson, ExactNumber, ExactObject, printExactJson } from '../exact-json.ts'
 import { SCHEMA_LIMITS } from '../limits.ts'
@@ -235,9 +236,7 @@ class Inclusion {
   }
 
   #idOf(schema: ExactJson): number {
-    const id = this.#ids.get(schema) ?? this.#ids.size
-    this.#ids.set(schema, id)
-    return id
+    return getOrInsert(this.#ids, schema, () => this.#ids.size)
   }
 }
 

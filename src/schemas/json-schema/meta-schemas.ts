@@ -1,6 +1,7 @@
 // Validates a schema against its draft's meta-schema. Only the meta-schemas are compiled; the user's schema is data.
 
 import type { Ajv } from 'ajv'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { InvalidSchemaError, quoteExcerpt } from '../errors.ts'
 import { type ExactJson, ExactObject, toPlainJson } from '../exact-json.ts'
 import { createAjv, draftOf, type JsonSchemaDraft, metaSchemaUri } from './drafts.ts'
@@ -12,8 +13,7 @@ export class MetaSchemas {
   check(root: ExactJson, text: string): void {
     const draft = draftOf(root)
     // Duplicates in `enum` or `required` are harmless, and finding them takes quadratic time.
-    const ajv = this.#validators.get(draft) ?? createAjv(draft).removeKeyword('uniqueItems')
-    this.#validators.set(draft, ajv)
+    const ajv = getOrInsert(this.#validators, draft, () => createAjv(draft).removeKeyword('uniqueItems'))
     if (ajv.validate(metaSchemaUri(draft), toPlainJson(root))) return
     // Of the alternatives that failed, the one that got furthest is most likely what the user meant.
     const [error] = (ajv.errors ?? []).toSorted((a, b) => b.instancePath.length - a.instancePath.length)

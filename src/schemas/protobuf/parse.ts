@@ -3,6 +3,7 @@
 
 import { create } from '@bufbuild/protobuf'
 import * as pb from '@bufbuild/protobuf/wkt'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { quoteExcerpt } from '../errors.ts'
 import { defaultJsonName, ENUM_NUMBER_MAX, FIELD_NUMBER_MAX, mapEntryName, PROTO_SCALARS, ProtoFile } from './file.ts'
 import { parseProtoOption } from './options.ts'
@@ -336,8 +337,6 @@ class ProtoParser {
   }
 
   #option(element: object): void {
-    const options = this.#file.options.get(element) ?? []
-    this.#file.options.set(element, options)
-    options.push(parseProtoOption(this.#tokens))
+    getOrInsert(this.#file.options, element, () => []).push(parseProtoOption(this.#tokens))
   }
 }

@@ -1,6 +1,7 @@
 // Decodes the keys and values of many records: finds their schemas, caches them, and sends each schema's payloads to the worker thread
 // in batches.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Clock } from '../../env/env.ts'
 import type { SchemaSource } from '../schema.ts'
 import { schemaCharacters } from '../worker.ts'
@@ -116,11 +117,7 @@ export class RecordDecoder<Schema extends SchemaSource = SchemaSource> {
         if (frame === undefined) continue
         const { schemaId, payload } = frame
         const name = `${part} ${schemaIdText(schemaId)}`
-        let group = groups.get(name)
-        if (group === undefined) {
-          group = { schemaId, part, indexes: [], payloads: [] }
-          groups.set(name, group)
-        }
+        const group = getOrInsert(groups, name, () => ({ schemaId, part, indexes: [], payloads: [] }))
         group.indexes.push(index)
         group.payloads.push(payload)
       }

@@ -1,6 +1,7 @@
 // The share partitions that this node has in memory: those of the partitions that it leads, while sessions use them or dead
 // letters are owed.
 
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { type SharePartitionId, sharePartitionKey, type ShareSource } from '../ports.ts'
 import { SharePartition, type SharePartitionContext } from './share-partition.ts'
 
@@ -27,9 +28,7 @@ export class SharePartitions {
     if (leaderEpoch === undefined) return undefined
     const key = sharePartitionKey(id)
     this.#closeIfDeposed(key)
-    const partition = this.#all.get(key) ?? new SharePartition(id, source, leaderEpoch, this.#context)
-    this.#all.set(key, partition)
-    return partition
+    return getOrInsert(this.#all, key, () => new SharePartition(id, source, leaderEpoch, this.#context))
   }
 
   resumeDeadLetters(id: SharePartitionId, source: ShareSource): void {

@@ -9,6 +9,7 @@
 
 import { assert } from '../../base/assert.ts'
 import type { NodeId } from '../../base/brand.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { SharePartition } from '../delivery/share-partition.ts'
 import type { ShareCluster } from '../ports.ts'
@@ -167,8 +168,7 @@ export class LastAttempts {
     const key = sessionKey(request)
     const own = this.#reservations.get(key)
     if (own !== undefined && (own.phase === 'delivered' || cluster.nodeId < from)) return false
-    const leases = this.#pauses.get(key) ?? new Map<NodeId, Timer>()
-    this.#pauses.set(key, leases)
+    const leases = getOrInsert(this.#pauses, key, () => new Map<NodeId, Timer>())
     leases.get(from)?.cancel()
     leases.set(
       from,

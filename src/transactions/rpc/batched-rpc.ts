@@ -2,6 +2,7 @@
 // handled without one. Nothing lingers: a batch grows only while the limit of frames in flight holds it back.
 
 import type { NodeId } from '../../base/brand.ts'
+import { getOrInsert } from '../../base/get-or-insert.ts'
 import { CallError, type RpcTransport } from '../../peers/rpc.ts'
 import type { Env, Timer } from '../../env/env.ts'
 import type { BatchedRpcSpec } from './messages.ts'
@@ -65,8 +66,7 @@ export class BatchedRpcs {
     }
     return (to, item) =>
       new Promise((resolve) => {
-        const outbox = outboxes.get(to) ?? { queued: [], inFlight: 0, isScheduled: false }
-        outboxes.set(to, outbox)
+        const outbox = getOrInsert(outboxes, to, () => ({ queued: [], inFlight: 0, isScheduled: false }))
         outbox.queued.push({ item, resolve })
         if (outbox.isScheduled) return
         outbox.isScheduled = true

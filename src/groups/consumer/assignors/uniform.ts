@@ -1,6 +1,7 @@
 // The `uniform` assignor: spreads partitions evenly over the members, whatever their topics, and moves as few as it can. With equal
 // subscriptions, counts differ by at most one, and no balanced assignment keeps more partitions in place.
 
+import { getOrInsert } from '../../../base/get-or-insert.ts'
 import type { Assignment } from '../../heartbeat/assignment.ts'
 import type { AssignableMember, AssignableTopic, AssignorInput } from './assignor.ts'
 import { balanceQuotas, type PoolShare } from './quotas.ts'
@@ -77,8 +78,7 @@ function poolsOf(members: readonly Member[]): Pool[] {
   const pools = new Map<string, Pool>()
   for (const [{ topicId, partitionCount }, indexes] of subscribedBy) {
     const key = indexes.join()
-    const pool = pools.get(key) ?? newPool(indexes.flatMap((index) => subscriptions[index]![1]))
-    pools.set(key, pool)
+    const pool = getOrInsert(pools, key, () => newPool(indexes.flatMap((index) => subscriptions[index]![1])))
     pool.partitionCount += partitionCount
     pool.topics.push({ topicId, pool, targets: Array.from({ length: partitionCount }) })
   }
