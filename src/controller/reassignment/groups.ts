@@ -6,17 +6,13 @@ import type { Voter } from '../../base/voter.ts'
 import { type CommandResult, failed } from '../commands.ts'
 import { levelOf, METADATA_LOG_ID, type MetadataImage } from '../metadata/metadata-image.ts'
 import type { MetadataRecord } from '../metadata/metadata-records.ts'
-import { type GroupMembership, holdersOf, membershipOf, type PartitionKey } from './membership.ts'
-
-function keyOf(id: LogId): PartitionKey {
-  const dash = id.lastIndexOf('-')
-  return { topicId: id.slice(0, dash), partition: Number(id.slice(dash + 1)) }
-}
+import { partitionOfLog } from '../records/tier.ts'
+import { type GroupMembership, holdersOf, membershipOf } from './membership.ts'
 
 /** Undefined for a deleted topic, and for the metadata group before its first change. */
 export function groupOf(image: MetadataImage, id: LogId): GroupMembership | undefined {
   if (id === METADATA_LOG_ID) return image.metadataGroup
-  const { topicId, partition } = keyOf(id)
+  const { topicId, partition } = partitionOfLog(id)
   const found = image.topicsById.get(topicId)?.partitions[partition]
   return found === undefined ? undefined : membershipOf(found)
 }
@@ -24,7 +20,7 @@ export function groupOf(image: MetadataImage, id: LogId): GroupMembership | unde
 /** One record per topic, since applying a record copies the topic's list of partitions. */
 export function votersRecords(groups: ReadonlyMap<LogId, GroupMembership>): MetadataRecord[] {
   const ofPartitions = [...groups].flatMap(([id, membership]) =>
-    id === METADATA_LOG_ID ? [] : [{ ...keyOf(id), membership }],
+    id === METADATA_LOG_ID ? [] : [{ ...partitionOfLog(id), membership }],
   )
   const records = Array.from(
     Map.groupBy(ofPartitions, ({ topicId }) => topicId),

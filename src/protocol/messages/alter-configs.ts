@@ -12,7 +12,7 @@ const alterConfigsResource = struct([
   field('configs', array(alterableConfig)),
 ])
 
-const alterConfigsResourceResponse = struct([
+export const alterConfigsResourceResponse = struct([
   field('errorCode', int16),
   field('errorMessage', nullable(string)),
   field('resourceType', int8),

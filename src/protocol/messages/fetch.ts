@@ -20,6 +20,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts'
+import { leaderIdAndEpoch, nodeEndpoint } from './produce.ts'
 
 const replicaState = struct([
   field('replicaId', int32, { default: -1 }),
@@ -54,11 +55,6 @@ const epochEndOffset = struct([
   field('endOffset', int64Clamped, { default: -1 }),
 ])
 
-const leaderIdAndEpoch = struct([
-  field('leaderId', int32, { default: -1 }),
-  field('leaderEpoch', int32, { default: -1 }),
-])
-
 const snapshotId = struct([field('endOffset', int64Clamped, { default: -1 }), field('epoch', int32, { default: -1 })])
 
 const abortedTransaction = struct([field('producerId', int64Exact), field('firstOffset', int64Clamped)])
@@ -81,13 +77,6 @@ const fetchableTopicResponse = struct([
   field('topic', string, { until: 12, ignorable: true }),
   field('topicId', uuid, { since: 13, ignorable: true }),
   field('partitions', array(partitionData)),
-])
-
-const nodeEndpoint = struct([
-  field('nodeId', int32),
-  field('host', string),
-  field('port', int32),
-  field('rack', nullable(string), { default: null }),
 ])
 
 export const fetch = api({

@@ -2,7 +2,8 @@
 // deletes, 2 appends to a list, 3 subtracts from it (KIP-339).
 
 import { api } from '../message.ts'
-import { array, bool, field, int16, int32, int8, nullable, string, struct } from '../schema.ts'
+import { array, bool, field, int32, int8, nullable, string, struct } from '../schema.ts'
+import { alterConfigsResourceResponse } from './alter-configs.ts'
 
 const alterableConfig = struct([
   field('name', string),
@@ -14,13 +15,6 @@ const alterConfigsResource = struct([
   field('resourceType', int8),
   field('resourceName', string),
   field('configs', array(alterableConfig)),
-])
-
-const alterConfigsResourceResponse = struct([
-  field('errorCode', int16),
-  field('errorMessage', nullable(string)),
-  field('resourceType', int8),
-  field('resourceName', string),
 ])
 
 export const incrementalAlterConfigs = api({

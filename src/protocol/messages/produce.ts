@@ -30,7 +30,7 @@ const batchIndexAndErrorMessage = struct([
   field('batchIndexErrorMessage', nullable(string), { default: null }),
 ])
 
-const leaderIdAndEpoch = struct([
+export const leaderIdAndEpoch = struct([
   field('leaderId', int32, { default: -1 }),
   field('leaderEpoch', int32, { default: -1 }),
 ])
@@ -53,7 +53,7 @@ const topicProduceResponse = struct([
   field('partitionResponses', array(partitionProduceResponse)),
 ])
 
-const nodeEndpoint = struct([
+export const nodeEndpoint = struct([
   field('nodeId', int32),
   field('host', string),
   field('port', int32),

@@ -3,6 +3,7 @@
 
 import { api } from '../message.ts'
 import { array, bool, field, int16, int32, int64Clamped, int8, nullable, string, struct, uuid } from '../schema.ts'
+import { nodeEndpoint } from './produce.ts'
 
 /** `GAP`: the consumer found no record at the offset. */
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const
@@ -19,13 +20,6 @@ export const acknowledgementBatch = struct([
 ])
 
 export const shareLeader = struct([field('leaderId', int32), field('leaderEpoch', int32)])
-
-export const shareNodeEndpoint = struct([
-  field('nodeId', int32),
-  field('host', string),
-  field('port', int32),
-  field('rack', nullable(string), { default: null }),
-])
 
 const acknowledgePartition = struct([
   field('partitionIndex', int32),
@@ -59,6 +53,6 @@ export const shareAcknowledge = api({
     field('errorMessage', nullable(string), { default: null }),
     field('acquisitionLockTimeoutMs', int32, { since: 2, ignorable: true }),
     field('responses', array(topicResponse)),
-    field('nodeEndpoints', array(shareNodeEndpoint)),
+    field('nodeEndpoints', array(nodeEndpoint)),
   ]),
 })

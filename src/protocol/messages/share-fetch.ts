@@ -16,7 +16,8 @@ import {
   struct,
   uuid,
 } from '../schema.ts'
-import { acknowledgementBatch, shareLeader, shareNodeEndpoint } from './share-acknowledge.ts'
+import { nodeEndpoint } from './produce.ts'
+import { acknowledgementBatch, shareLeader } from './share-acknowledge.ts'
 
 /** `BATCH_OPTIMIZED` may exceed `maxRecords` to end at a batch boundary; `RECORD_LIMIT` never does. */
 export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
@@ -72,6 +73,6 @@ export const shareFetch = api({
     field('errorMessage', nullable(string), { default: null }),
     field('acquisitionLockTimeoutMs', int32),
     field('responses', array(topicResponse)),
-    field('nodeEndpoints', array(shareNodeEndpoint)),
+    field('nodeEndpoints', array(nodeEndpoint)),
   ]),
 })
