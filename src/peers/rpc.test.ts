@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId, type NodeId } from '../base/brand.ts'
+import { nextTurns } from '../env/node/testing/event-loop.ts'
 import { FakeClock } from '../env/testing/fake-clock.ts'
 import { json } from '../protocol/json.ts'
 import { Reader } from '../protocol/reader.ts'
@@ -55,11 +56,6 @@ class Pair {
   }
 }
 
-/** What was sent has arrived, and its consequences too. */
-async function arrived(): Promise<void> {
-  for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
-}
-
 const failsWith = (call: Promise<unknown>, message: RegExp): Promise<void> =>
   assert.rejects(call, (error) => error instanceof CallError && message.test(error.message))
 
@@ -72,7 +68,7 @@ test('a call comes back with its answer, each with its own', async () => {
     return Buffer.from(`${textOf(body)}!`)
   })
   const calls = [pair.call('a'), pair.call('b')]
-  await arrived()
+  await nextTurns(3)
   for (const answer of answers.toReversed()) answer()
   assert.deepEqual(await Promise.all(calls), ['a!', 'b!'])
   assert.equal(pair.time.timerCount, 0)
@@ -135,7 +131,7 @@ test('one peer has a bounded number of calls in work', async () => {
   for (const answer of answers.splice(0)) answer()
   assert.equal((await Promise.all(calls)).length, 256)
   const next = pair.call('next')
-  await arrived()
+  await nextTurns(3)
   for (const answer of answers) answer()
   assert.equal(await next, 'next')
 })
@@ -154,14 +150,14 @@ test('what a process asked is not answered to the one that took its place', asyn
   const answers: ((body: Uint8Array) => void)[] = []
   pair.two.handle(METHOD, () => new Promise((resolve) => answers.push(resolve)))
   const before = pair.call('of the process before')
-  await arrived()
+  await nextTurns(3)
   pair.restartOne()
   await failsWith(before, /closing/)
   // Both count from one on.
   const call = pair.call('of the process now')
-  await arrived()
+  await nextTurns(3)
   answers[0]!(Buffer.from('before'))
-  await arrived()
+  await nextTurns(3)
   answers[1]!(Buffer.from('now'))
   assert.equal(await call, 'now')
 })

@@ -5,8 +5,8 @@ import assert from 'node:assert/strict'
 import { asLeaderEpoch, asNodeId, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { Durability, NOTHING } from './durability.ts'
+import { at } from './testing/single.ts'
 
-const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 const term = asLeaderEpoch
 const hardState = { term: term(3), votedFor: asNodeId(1), suspect: false }
 

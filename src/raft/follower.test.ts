@@ -6,10 +6,9 @@ import { asLeaderEpoch, asOffset } from '../base/brand.ts'
 import type { Position } from '../base/position.ts'
 import { Cluster } from './testing/cluster.ts'
 import { crashSeen, deliverAll, lead, leadUnheard, ledByFirst } from './testing/scripts.ts'
+import { at } from './testing/single.ts'
 
 const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
-
-const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 const ends = (cluster: Cluster): Position[] => cluster.nodes.map(({ raft }) => raft.end)
 

@@ -3,8 +3,7 @@
 
 import { test } from 'node:test'
 import assert from 'node:assert/strict'
-import { asLeaderEpoch, asOffset } from '../base/brand.ts'
-import type { Position } from '../base/position.ts'
+import { asLeaderEpoch } from '../base/brand.ts'
 import { Cluster } from './testing/cluster.ts'
 import { randomOf } from './testing/schedule.ts'
 import {
@@ -18,8 +17,7 @@ import {
   ledByFirst,
   voterRestarts,
 } from './testing/scripts.ts'
-
-const at = (epoch: number, offset: number): Position => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
+import { at } from './testing/single.ts'
 
 const three = (): Cluster => ledByFirst(new Cluster({ voters: 3 }))
 

@@ -5,55 +5,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asLogId, asNodeId, asOffset } from '../base/brand.ts'
 import { DiskError } from '../env/disk.ts'
-import type { SimHost } from '../env/sim/sim-host.ts'
-import { Simulation } from '../env/sim/simulation.ts'
 import { summarizeBatches } from '../records/batch-header.ts'
-import { openStore, type OpenStoreOptions } from './open-store.ts'
 import { STORE_DEFAULTS } from './options.ts'
-import { StoreError, type Store, type StoredLog } from './store.ts'
+import { StoreError, type StoredLog } from './store.ts'
 import { SMALL_LOG, SMALL_STORE, testBatch } from './testing/batches.ts'
-
-const OPTIONS: OpenStoreOptions = { ...SMALL_STORE, directory: '/node/store' }
-
-/** A world of one machine; `open` boots it where it does not run. */
-class World {
-  readonly simulation: Simulation
-  readonly host: SimHost
-  #env: ReturnType<SimHost['boot']> | undefined
-
-  constructor(seed = 1) {
-    this.simulation = new Simulation(seed)
-    this.host = this.simulation.host('node')
-  }
-
-  open(options: Partial<OpenStoreOptions> = {}): Promise<Store> {
-    if (!this.host.alive) this.#env = this.host.boot()
-    assert.ok(this.#env !== undefined)
-    return this.do(openStore(this.#env, { ...OPTIONS, ...options }))
-  }
-
-  do<T>(promise: Promise<T>): Promise<T> {
-    return this.simulation.settle(promise, { withinMs: 60_000 })
-  }
-
-  async read(log: StoredLog, from: number, maxBytes = 1_000_000): Promise<Buffer> {
-    const parts: Uint8Array[] = []
-    for (let at = from; at < log.end.offset;) {
-      const request = { from: asOffset(at), below: log.end.offset, maxBytes }
-      const answer = await this.do(Promise.resolve(log.read(request)))
-      assert.ok(answer.bytes > 0)
-      parts.push(...answer.chunks)
-      at = answer.next
-    }
-    return Buffer.concat(parts)
-  }
-}
-
-function create(store: Store, id = 'a', config = SMALL_LOG): StoredLog {
-  const log = store.create(asLogId(id), { directory: id, config })
-  log.startEpoch(asLeaderEpoch(1))
-  return log
-}
+import { create, position, World } from './testing/world.ts'
 
 /** One batch of `count` records at the log's end; returns its bytes. */
 function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 1000): Uint8Array {
@@ -63,8 +19,6 @@ function append(log: StoredLog, payloadBytes = 100, count = 1, timestampMs = 100
   log.append(batch.slice(), summarizeBatches(batch))
   return batch
 }
-
-const position = (epoch: number, offset: number) => ({ epoch: asLeaderEpoch(epoch), offset: asOffset(offset) })
 
 test('what was flushed is there after a power cut, small and large, in order', async () => {
   const world = new World()
@@ -78,7 +32,7 @@ test('what was flushed is there after a power cut, small and large, in order', a
   const again = (await world.open()).get(asLogId('a'))
   assert.ok(again !== undefined)
   assert.deepEqual(again.end, position(1, 21))
-  assert.deepEqual(await world.read(again, 0), Buffer.concat(sent))
+  assert.deepEqual(await world.read(again, asOffset(0)), Buffer.concat(sent))
 })
 
 test('the identity stays, the generation grows', async () => {
@@ -115,7 +69,7 @@ test('a truncation and the entries after it survive together or not at all', asy
       ends.some((end) => JSON.stringify(end) === JSON.stringify(again.end)),
       `seed ${seed}`,
     )
-    assert.equal((await world.read(again, 0)).length > 0, true)
+    assert.equal((await world.read(again, asOffset(0))).length > 0, true)
   }
 })
 
@@ -134,7 +88,7 @@ test('what was truncated never comes back, what replaced it stays, in the same f
   world.host.powerCut('mix')
   const again = (await world.open()).get(asLogId('a'))
   assert.ok(again !== undefined)
-  assert.deepEqual(await world.read(again, 0), Buffer.concat([kept, replaced]))
+  assert.deepEqual(await world.read(again, asOffset(0)), Buffer.concat([kept, replaced]))
   assert.deepEqual(
     again.epochs.entries.map(({ epoch, start }) => [epoch, start]),
     [
@@ -207,7 +161,7 @@ test('a dropped log stays away, and its id starts anew', async () => {
   const again = (await world.open()).get(asLogId('a'))
   assert.ok(again !== undefined)
   assert.equal(again.incarnation, next.incarnation)
-  assert.deepEqual(await world.read(again, 0), Buffer.from(bytes))
+  assert.deepEqual(await world.read(again, asOffset(0)), Buffer.from(bytes))
 })
 
 test('creating what is there fails with exists', async () => {
@@ -292,7 +246,7 @@ test('a segment that is shorter than recorded damages its log only, and never sh
   await world.do(store.close())
   world.host.kill()
   const env = world.host.boot()
-  const path = '/node/store/logs/a.1/00000000000000000000.log'
+  const path = '/data/logs/a.1/00000000000000000000.log'
   const file = await world.do(env.disk.open(path, 'write'))
   await world.do(file.truncate(9000))
   await world.do(file.sync())
@@ -306,7 +260,7 @@ test('a segment that is shorter than recorded damages its log only, and never sh
   )
   const whole = again.get(asLogId('b'))
   assert.ok(whole !== undefined)
-  assert.equal((await world.read(whole, 0)).length, 9061)
+  assert.equal((await world.read(whole, asOffset(0))).length, 9061)
 })
 
 test('a batch that fails its check is reported, and the end stays', async () => {
@@ -316,14 +270,14 @@ test('a batch that fails its check is reported, and the end stays', async () => 
   await world.do(store.close())
   world.host.kill()
   const env = world.host.boot()
-  const path = '/node/store/logs/a.1/00000000000000000000.log'
+  const path = '/data/logs/a.1/00000000000000000000.log'
   const file = await world.do(env.disk.open(path, 'write'))
   await world.do(file.write([Buffer.from('xx')], 5000))
   await world.do(file.sync())
   world.host.kill()
   const log = (await world.open({ tailCacheBytes: 0 })).get(asLogId('a'))
   assert.ok(log !== undefined)
-  await assert.rejects(world.read(log, 0), (error) => error instanceof StoreError && error.code === 'corrupt')
+  await assert.rejects(world.read(log, asOffset(0)), (error) => error instanceof StoreError && error.code === 'corrupt')
   assert.deepEqual(log.end, position(1, 1))
 })
 
@@ -401,7 +355,7 @@ test('the journal stays within its bound however much goes through it', async ()
   // Files in use at the moment come on top.
   await world.simulation.run({ untilMs: world.simulation.nowMs + 1_000 })
   assert.ok(store.stats().openFiles <= SMALL_STORE.maxOpenFiles)
-  for (const log of logs) assert.equal((await world.read(log, 0)).length, log.bytes)
+  for (const log of logs) assert.equal((await world.read(log, asOffset(0))).length, log.bytes)
 })
 
 test('a full disk refuses appends, loses nothing that was accepted, and recovers by itself', async () => {

@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { Links } from './links.ts'
 
@@ -21,10 +22,6 @@ function collect(socket: Socket): () => string {
 async function portsByName(): Promise<ReadonlyMap<string, number>> {
   const first = await freePorts(4)
   return new Map(['1', '2', '1 2', '2 1'].map((name, i) => [name, first + i]))
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(1)
 }
 
 test('bytes wait in the direction that is cut and travel on after the healing', async (t) => {
@@ -46,17 +43,17 @@ test('bytes wait in the direction that is cut and travel on after the healing', 
 
   near.write('a')
   far.write('A')
-  await until(() => atFar() === 'a' && atNear() === 'A')
+  await eventually(() => atFar() === 'a' && atNear() === 'A')
 
   links.cut(1, 2)
   near.write('b')
   far.write('B')
-  await until(() => atNear() === 'AB')
+  await eventually(() => atNear() === 'AB')
   await sleep(HELD_MS)
   assert.equal(atFar(), 'a')
 
   links.heal()
-  await until(() => atFar() === 'ab')
+  await eventually(() => atFar() === 'ab')
 
   links.isolate(2)
   const late = connect(links.portOf(1, 2), '127.0.0.1')
@@ -69,7 +66,7 @@ test('bytes wait in the direction that is cut and travel on after the healing', 
   links.rejoin(2)
   const [second] = (await connected) as [Socket]
   const atSecond = collect(second)
-  await until(() => atSecond() === 'late' && atNear() === 'ABC')
+  await eventually(() => atSecond() === 'late' && atNear() === 'ABC')
   late.destroy()
 })
 
@@ -98,5 +95,5 @@ test('the end of one side ends the other, after the healing where the link is cu
   await sleep(HELD_MS)
   assert.equal(ended, false)
   links.heal()
-  await until(() => ended)
+  await eventually(() => ended)
 })

@@ -13,6 +13,7 @@ import { callHttp } from '../../env/node/http-client.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { NodeHttp } from '../../env/node/node-http.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
+import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { isGone } from '../../env/node/testing/process-state.ts'
 import type { DevNodeReport } from '../dev/dev-cluster.ts'
@@ -114,20 +115,12 @@ async function nodes(): Promise<readonly DevNodeReport[]> {
 
 const states = async () => (await nodes()).map(({ state }) => state)
 
-async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 10_000
-  while (!(await condition())) {
-    assert.ok(performance.now() < deadline, 'it did not come to that in 10 s')
-    await sleep(20)
-  }
-}
-
 /** Runs a cluster for as long as `body` takes, stops it, and sees that no process is left. */
 async function withCluster(args: readonly string[], body: (world: FakeWorld) => Promise<void>): Promise<FakeWorld> {
   const world = new FakeWorld()
   const ended = run(world, '--data-dir', directory, ...PORTS, ...args)
   await Promise.race([
-    until(() => world.printed.length > 0),
+    eventually(() => world.printed.length > 0),
     ended.then(({ said }) => assert.fail(`it ended: ${said}`)),
   ])
   const pids = new Set<number>()
@@ -180,7 +173,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
       assert.match(wrong.said, /node 1 is not running: killed/)
       assert.deepEqual(await states(), ['killed', 'killed', 'killed'], 'the others are done')
       assert.match((await tell('restart', 'all')).said, /node 3 started \(pid \d+\)/)
-      await until(async () => (await nodes()).every(({ ready }) => ready))
+      await eventually(async () => (await nodes()).every(({ ready }) => ready))
     })
   })
 
@@ -188,9 +181,9 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     const world = await withCluster([], async ({ said }) => {
       const [first] = await nodes()
       process.kill(first?.pid ?? assert.fail('no pid'), 'SIGKILL')
-      await until(async () => (await states())[0] === 'waiting')
+      await eventually(async () => (await states())[0] === 'waiting')
       assert.match(said[0] ?? '', /node 1 │ ended by SIGKILL; starting it again in 1 s; its log is/)
-      await until(async () => (await nodes())[0]?.ready === true)
+      await eventually(async () => (await nodes())[0]?.ready === true)
       assert.notEqual((await nodes())[0]?.pid, first?.pid)
     })
     assert.equal(world.said.length, 3)
@@ -202,7 +195,7 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
       const [, second] = await nodes()
       assert.deepEqual([second?.state, second?.ready], ['paused', false])
       assert.equal((await tell('resume', '2')).code, 0)
-      await until(async () => (await nodes())[1]?.ready === true)
+      await eventually(async () => (await nodes())[1]?.ready === true)
       assert.match((await tell('resume', '2')).said, /node 2 is not paused/)
       await tell('pause', '1', '3')
     })
@@ -231,24 +224,24 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
     await withCluster([], async () => {
       writeFileSync(join(directory, 'node-2.stubborn'), '')
       await tell('restart', '2')
-      await until(async () => (await nodes())[1]?.ready === true)
+      await eventually(async () => (await nodes())[1]?.ready === true)
     })
   })
 
   test('a second signal ends it at once', async () => {
     const world = new FakeWorld()
     const ended = run(world, '--data-dir', directory, ...PORTS, '--nodes', '1')
-    await until(() => world.printed.length > 0)
+    await eventually(() => world.printed.length > 0)
     writeFileSync(join(directory, 'node-1.stubborn'), '')
     await tell('restart', '1')
-    await until(async () => (await nodes())[0]?.ready === true)
+    await eventually(async () => (await nodes())[0]?.ready === true)
     const [node] = await nodes()
     world.signal('SIGINT')
     await sleep(REPEAT_MS + 20)
     assert.throws(() => world.signal('SIGINT'), Exit)
     assert.equal(world.exitCode, 1)
     const startedMs = performance.now()
-    await until(() => isGone(node?.pid ?? 0))
+    await eventually(() => isGone(node?.pid ?? 0))
     assert.ok(performance.now() - startedMs < 1000, 'it was not killed at once')
     await ended
   })
@@ -256,9 +249,9 @@ describe('a cluster of three', { timeout: 60_000 }, () => {
   test('what it waits for does not keep it from being stopped', async () => {
     const world = new FakeWorld()
     const ended = run(world, '--data-dir', directory, ...PORTS, '--nodes', '1')
-    await until(() => existsSync(join(directory, 'dev.json')))
+    await eventually(() => existsSync(join(directory, 'dev.json')))
     writeFileSync(join(directory, 'node-1.unready'), '')
-    await until(async () => (await nodes())[0]?.notReady === 'no peers')
+    await eventually(async () => (await nodes())[0]?.notReady === 'no peers')
     assert.match((await tell('status')).out, /no: no peers/)
     world.signal('SIGTERM')
     assert.equal((await ended).code, 0)

@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DiskError, type Disk, type DiskErrorCode, type DiskFile } from '../disk.ts'
+import { testBytes } from '../testing/test-bytes.ts'
 
 export interface DiskSubject {
   readonly disk: Disk
@@ -35,12 +36,6 @@ async function failsWith(code: DiskErrorCode, promise: Promise<unknown>): Promis
   return error
 }
 
-function pattern(bytes: number, salt = 0): Uint8Array {
-  const made = new Uint8Array(bytes)
-  for (let i = 0; i < bytes; i++) made[i] = (i * 31 + (i >>> 8) * 7 + salt) & 0xff
-  return made
-}
-
 async function readAll(file: DiskFile): Promise<Uint8Array> {
   const bytes = new Uint8Array(await file.size())
   assert.equal(await file.read(bytes, 0), bytes.byteLength)
@@ -53,17 +48,17 @@ function openContract(check: Check): void {
     await failsWith('ENOENT', disk.open(path, 'read'))
     await failsWith('ENOENT', disk.open(path, 'write'))
     const file = await disk.open(path, 'create')
-    await file.write([pattern(10)], 0)
+    await file.write([testBytes(10)], 0)
     await file.close()
     const error = await failsWith('EEXIST', disk.open(path, 'create'))
     assert.equal(error.operation, 'open')
     assert.equal(error.path, path)
     const again = await disk.open(path, 'write', { lane: 'commit' })
-    await again.write([pattern(2, 9)], 4)
+    await again.write([testBytes(2, 9)], 4)
     await again.close()
     const reader = await disk.open(path, 'read')
-    const expected = pattern(10)
-    expected.set(pattern(2, 9), 4)
+    const expected = testBytes(10)
+    expected.set(testBytes(2, 9), 4)
     assert.deepEqual(await readAll(reader), expected)
     await reader.close()
   })
@@ -78,7 +73,7 @@ function openContract(check: Check): void {
     const file = await disk.open(`${root}/a`, 'create')
     await file.close()
     await failsWith('OTHER', file.read(new Uint8Array(1), 0))
-    await failsWith('OTHER', file.write([pattern(1)], 0))
+    await failsWith('OTHER', file.write([testBytes(1)], 0))
     await failsWith('OTHER', file.sync())
     await failsWith('OTHER', file.size())
     await failsWith('OTHER', file.truncate(0))
@@ -87,7 +82,7 @@ function openContract(check: Check): void {
 
   check('close waits for the calls in progress', async ({ disk, root }) => {
     const file = await disk.open(`${root}/a`, 'create')
-    const write = file.write([pattern(100_000)], 0)
+    const write = file.write([testBytes(100_000)], 0)
     await Promise.all([write, file.sync(), file.close()])
     assert.deepEqual(await disk.stat(`${root}/a`), { kind: 'file', bytes: 100_000 })
   })
@@ -96,7 +91,7 @@ function openContract(check: Check): void {
 function contentContract(check: Check): void {
   check('writes chunks one after the other, reads them back', async ({ disk, root }) => {
     const file = await disk.open(`${root}/a`, 'create')
-    const whole = pattern(20_000)
+    const whole = testBytes(20_000)
     const chunks: Uint8Array[] = []
     for (let at = 0, size = 0; at < whole.byteLength; at += size, size = (size + 1) % 13) {
       chunks.push(whole.subarray(at, at + size))
@@ -131,7 +126,7 @@ function contentContract(check: Check): void {
     let writtenMs = createdMs
     // Kernels take the time of their last tick.
     for (let i = 0; i < 10_000 && writtenMs === createdMs; i++) {
-      await file.write([pattern(1)], i)
+      await file.write([testBytes(1)], i)
       writtenMs = (await disk.modifiedMs(`${root}/a`)) ?? 0
     }
     await file.close()
@@ -139,7 +134,7 @@ function contentContract(check: Check): void {
     const reader = await disk.open(`${root}/a`, 'read')
     await readAll(reader)
     await reader.close()
-    await other.write([pattern(1)], 0)
+    await other.write([testBytes(1)], 0)
     await other.close()
     assert.equal(await disk.modifiedMs(`${root}/a`), writtenMs)
   })
@@ -147,24 +142,24 @@ function contentContract(check: Check): void {
   check('writes durably what it writes, in both lanes', async ({ disk, root }) => {
     for (const lane of ['commit', 'background'] as const) {
       const file = await disk.open(`${root}/${lane}`, 'create', { lane })
-      const whole = pattern(9_000)
+      const whole = testBytes(9_000)
       await file.write([whole.subarray(0, 100)], 0)
       await file.writeDurably([whole.subarray(100, 5_000), whole.subarray(5_000)], 100)
       await file.writeDurably([], 20_000)
       assert.deepEqual(await readAll(file), whole)
-      const last = file.writeDurably([pattern(10, 1)], 9_000)
+      const last = file.writeDurably([testBytes(10, 1)], 9_000)
       await Promise.all([last, file.close()])
       assert.deepEqual(await disk.stat(`${root}/${lane}`), { kind: 'file', bytes: 9_010 })
-      await failsWith('OTHER', file.writeDurably([pattern(1)], 0))
+      await failsWith('OTHER', file.writeDurably([testBytes(1)], 0))
     }
   })
 
   check('a read is short only at the end', async ({ disk, root }) => {
     const file = await disk.open(`${root}/a`, 'create')
-    await file.write([pattern(100)], 0)
+    await file.write([testBytes(100)], 0)
     const target = new Uint8Array(64).fill(0xee)
     assert.equal(await file.read(target, 90), 10)
-    assert.deepEqual(target.subarray(0, 10), pattern(100).subarray(90))
+    assert.deepEqual(target.subarray(0, 10), testBytes(100).subarray(90))
     assert.ok(
       target.subarray(10).every((byte) => byte === 0xee),
       'the rest is left alone',
@@ -177,7 +172,7 @@ function contentContract(check: Check): void {
 
   check('gaps and growth are zeros; what was cut does not come back', async ({ disk, root }) => {
     const file = await disk.open(`${root}/a`, 'create')
-    await file.write([pattern(10)], 9_000)
+    await file.write([testBytes(10)], 9_000)
     const gap = new Uint8Array(9_000).fill(1)
     assert.equal(await file.read(gap, 0), 9_000)
     assert.ok(gap.every((byte) => byte === 0))
@@ -186,14 +181,14 @@ function contentContract(check: Check): void {
     await file.truncate(9_020)
     const tail = new Uint8Array(20)
     assert.equal(await file.read(tail, 9_000), 20)
-    assert.deepEqual(tail.subarray(0, 5), pattern(10).subarray(0, 5))
+    assert.deepEqual(tail.subarray(0, 5), testBytes(10).subarray(0, 5))
     assert.ok(tail.subarray(5).every((byte) => byte === 0))
     await file.close()
   })
 
   check('many operations in flight on one file', async ({ disk, root }) => {
     const file = await disk.open(`${root}/a`, 'create')
-    const parts = Array.from({ length: 50 }, (_, i) => pattern(1_000, i))
+    const parts = Array.from({ length: 50 }, (_, i) => testBytes(1_000, i))
     await Promise.all(parts.map((part, i) => file.write([part], i * 1_000)))
     await file.sync()
     const back = await Promise.all(
@@ -210,8 +205,8 @@ function contentContract(check: Check): void {
   check('two handles see each other', async ({ disk, root }) => {
     const a = await disk.open(`${root}/a`, 'create')
     const b = await disk.open(`${root}/a`, 'read')
-    await a.write([pattern(7)], 0)
-    assert.deepEqual(await readAll(b), pattern(7))
+    await a.write([testBytes(7)], 0)
+    assert.deepEqual(await readAll(b), testBytes(7))
     await Promise.all([a.close(), b.close()])
   })
 }
@@ -241,16 +236,16 @@ function namesContract(check: Check): void {
 
   check('rename replaces; an open file keeps what it had', async ({ disk, root }) => {
     const old = await disk.open(`${root}/to`, 'create')
-    await old.write([pattern(3, 1)], 0)
+    await old.write([testBytes(3, 1)], 0)
     const file = await disk.open(`${root}/from`, 'create')
-    await file.write([pattern(4, 2)], 0)
+    await file.write([testBytes(4, 2)], 0)
     await disk.rename(`${root}/from`, `${root}/to`)
     assert.equal(await disk.stat(`${root}/from`), undefined)
-    assert.deepEqual(await readAll(old), pattern(3, 1))
+    assert.deepEqual(await readAll(old), testBytes(3, 1))
     const now = await disk.open(`${root}/to`, 'read')
-    assert.deepEqual(await readAll(now), pattern(4, 2))
-    await file.write([pattern(4, 3)], 0)
-    assert.deepEqual(await readAll(now), pattern(4, 3), 'the handle follows the file, not the name')
+    assert.deepEqual(await readAll(now), testBytes(4, 2))
+    await file.write([testBytes(4, 3)], 0)
+    assert.deepEqual(await readAll(now), testBytes(4, 3), 'the handle follows the file, not the name')
     await failsWith('ENOENT', disk.rename(`${root}/from`, `${root}/to`))
     await Promise.all([old.close(), file.close(), now.close()])
   })
@@ -265,10 +260,10 @@ function namesContract(check: Check): void {
 
   check('unlink leaves open files usable', async ({ disk, root }) => {
     const file = await disk.open(`${root}/a`, 'create')
-    await file.write([pattern(5)], 0)
+    await file.write([testBytes(5)], 0)
     await disk.unlink(`${root}/a`)
     assert.equal(await disk.stat(`${root}/a`), undefined)
-    await file.write([pattern(5, 5)], 5)
+    await file.write([testBytes(5, 5)], 5)
     assert.equal((await readAll(file)).byteLength, 10)
     await failsWith('ENOENT', disk.unlink(`${root}/a`))
     await file.close()

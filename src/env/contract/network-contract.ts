@@ -5,6 +5,7 @@ import { test } from 'node:test'
 import type { Env } from '../env.ts'
 import { NetError, type Connection, type NetListener } from '../network.ts'
 import { sleepFor } from '../retry.ts'
+import { testBytes } from '../testing/test-bytes.ts'
 import { sendIntoRoom } from './room-contract.ts'
 
 export interface NetworkSubject {
@@ -112,12 +113,6 @@ async function endPair({ listener, near, far }: Pair): Promise<void> {
   assert.equal(far.closes, 1)
 }
 
-function pattern(bytes: number): Uint8Array {
-  const made = new Uint8Array(bytes)
-  for (let i = 0; i < bytes; i++) made[i] = (i * 31 + (i >>> 8) * 7) & 0xff
-  return made
-}
-
 async function failure(promise: Promise<unknown>): Promise<string> {
   const error = await promise.then(
     () => undefined,
@@ -144,7 +139,7 @@ function listenContract(check: Check): void {
   check('open connections outlive their listener', async (subject) => {
     const pair = await connectPair(subject)
     await pair.listener.close()
-    pair.near.connection.write([pattern(10)])
+    pair.near.connection.write([testBytes(10)])
     await pair.far.until(() => pair.far.received === 10)
     assert.equal(await failure(subject.client.network.connect(pair.listener.address)), 'ECONNREFUSED')
     await endPair(pair)
@@ -162,7 +157,7 @@ function listenContract(check: Check): void {
 function streamContract(check: Check): void {
   check('bytes arrive whole and in order, both ways', async (subject) => {
     const pair = await connectPair(subject)
-    const whole = pattern(3_000_000)
+    const whole = testBytes(3_000_000)
     for (let at = 0, size = 1; at < whole.byteLength; at += size, size = (size * 7) % 99_991) {
       const middle = at + (size >>> 1)
       const chunks = [whole.subarray(at, middle), whole.subarray(middle, at + size)]
@@ -182,7 +177,7 @@ function streamContract(check: Check): void {
     pair.far.connection.pause()
     await sleepFor(subject.client.timers, 5)
     const before = pair.far.received
-    const chunk = pattern(1 << 18)
+    const chunk = testBytes(1 << 18)
     let sent = 0
     while (pair.near.connection.write([chunk])) {
       sent += chunk.byteLength
@@ -204,7 +199,7 @@ function streamContract(check: Check): void {
   check('once the system has taken them, chunks may change', async (subject) => {
     const pair = await connectPair(subject)
     pair.far.connection.pause()
-    const whole = pattern(3_000_000)
+    const whole = testBytes(3_000_000)
     let taken = 0
     for (let i = 0; i < 3; i++) {
       const chunk = whole.slice()
@@ -236,13 +231,13 @@ function streamContract(check: Check): void {
   check('nothing is lost before start', async (subject) => {
     const { server, client, host } = subject
     const listener = await server.network.listen({ host, port: 0 }, (connection) => {
-      connection.write([pattern(5)])
+      connection.write([testBytes(5)])
       const far = new End(connection)
       void far.until(() => far.closes > 0)
     })
     const near = new End(await client.network.connect(listener.address))
     await near.until(() => near.received === 5)
-    assert.ok(Buffer.from(pattern(5)).equals(near.bytes))
+    assert.ok(Buffer.from(testBytes(5)).equals(near.bytes))
     near.connection.destroy()
     await near.until(() => near.closes === 1)
     await listener.close()
@@ -252,11 +247,11 @@ function streamContract(check: Check): void {
 function endContract(check: Check): void {
   check('close sends what is queued, then ends both sides cleanly', async (subject) => {
     const pair = await connectPair(subject)
-    const whole = pattern(2_000_000)
+    const whole = testBytes(2_000_000)
     pair.near.connection.write([whole.subarray(0, 100), whole.subarray(100, 1_500_000)])
     pair.near.connection.write([whole.subarray(1_500_000)])
     pair.near.connection.close()
-    pair.near.connection.write([pattern(1)])
+    pair.near.connection.write([testBytes(1)])
     await pair.far.until(() => pair.far.closes === 1)
     assert.ok(Buffer.from(whole).equals(pair.far.bytes))
     assert.equal(pair.far.error, undefined)
@@ -267,8 +262,8 @@ function endContract(check: Check): void {
 
   check('close delivers although the peer keeps sending', async (subject) => {
     const pair = await connectPair(subject)
-    pair.far.connection.write([pattern(500_000)])
-    pair.near.connection.write([pattern(300_000)])
+    pair.far.connection.write([testBytes(500_000)])
+    pair.near.connection.write([testBytes(300_000)])
     pair.near.connection.close()
     await pair.far.until(() => pair.far.closes === 1)
     assert.equal(pair.far.received, 300_000)
@@ -282,7 +277,7 @@ function endContract(check: Check): void {
     await pair.near.until(() => pair.near.closes === 1)
     assert.equal(pair.near.error, undefined)
     await pair.far.until(() => pair.far.closes === 1)
-    pair.far.connection.write([pattern(10)])
+    pair.far.connection.write([testBytes(10)])
     pair.far.connection.close()
     await endPair(pair)
   })

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from './testing/event-loop.ts'
 import { isGone, processState as stateOf } from './testing/process-state.ts'
 import { type Child, type ChildExit, startChild } from './child-process.ts'
 
@@ -26,14 +26,6 @@ function run(script: string, program = '/bin/sh'): Run {
     onExit: ended.resolve,
   })
   return { child, lines, ended: ended.promise }
-}
-
-async function until(condition: () => Promise<boolean>): Promise<void> {
-  const deadline = performance.now() + 5000
-  while (!(await condition())) {
-    assert.ok(performance.now() < deadline, 'it did not come to that in 5 s')
-    await sleep(20)
-  }
 }
 
 test('lines, the last one without its line feed too, and the exit code', async () => {
@@ -65,9 +57,9 @@ test('pause and resume', async () => {
   const { child, ended } = run('read x; exit 4')
   const pid = child.pid ?? assert.fail('not started')
   child.pause()
-  await until(async () => (await stateOf(pid)) === 'T')
+  await eventually(async () => (await stateOf(pid)) === 'T', 5_000)
   child.resume()
-  await until(async () => (await stateOf(pid)) === 'S')
+  await eventually(async () => (await stateOf(pid)) === 'S', 5_000)
   child.pause()
   child.signal('SIGKILL')
   assert.deepEqual(await ended, { code: null, signal: 'SIGKILL' })
@@ -92,8 +84,8 @@ console.log(one.pid, two.pid)`,
     parent.stdout.on('data', (chunk: Buffer) => resolve(chunk.toString())),
   )
   const [one = 0, two = 0] = text.trim().split(' ').map(Number)
-  await until(async () => (await stateOf(two)) === 'T')
+  await eventually(async () => (await stateOf(two)) === 'T', 5_000)
   assert.equal(await stateOf(one), 'S')
   parent.kill('SIGKILL')
-  await until(async () => (await isGone(one)) && (await isGone(two)))
+  await eventually(async () => (await isGone(one)) && (await isGone(two)), 5_000)
 })

@@ -8,6 +8,7 @@ import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createLogger } from './logger.ts'
 import { takeSupervisor } from './supervisor.ts'
+import { eventually } from './testing/event-loop.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'chronik-supervisor-'))
 after(() => rmSync(folder, { recursive: true }))
@@ -23,10 +24,6 @@ function notifier(name: string, script: string): { PATH: string; heard: () => st
   return { PATH: `${directory}:/usr/bin:/bin`, heard }
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await sleep(10)
-}
-
 const silent = createLogger({ level: 'silent' })
 
 test('a supervisor is told what was said, and other children of ours don’t know it', async () => {
@@ -40,7 +37,7 @@ test('a supervisor is told what was said, and other children of ours don’t kno
   supervisor.tell('READY=1', 'STATUS=two  words, * $HOME `id` "\n\tand more')
   supervisor.tell('WATCHDOG=1')
   const expected = '/run/s|READY=1|STATUS=two  words, * $HOME `id` "  and more|\n/run/s|WATCHDOG=1|\n'
-  await until(() => heard().length >= expected.length)
+  await eventually(() => heard().length >= expected.length)
   assert.equal(heard(), expected)
 })
 
@@ -64,7 +61,7 @@ test('a notifier that fails or is missing is named once', async () => {
     const log = createLogger({ write: (line) => void lines.push(line) })
     const supervisor = takeSupervisor({ PATH, NOTIFY_SOCKET: '/run/s' }, log)
     for (let i = 0; i < 3; i++) supervisor?.tell('WATCHDOG=1')
-    await until(() => lines.length > 0)
+    await eventually(() => lines.length > 0)
     await sleep(50)
     assert.equal(lines.length, 1)
     assert.match(lines[0] ?? '', /WARN {2}the status of this process could not be sent to its supervisor/)
@@ -76,12 +73,12 @@ test('a relay that was killed is followed by another', async () => {
   const { PATH, heard } = notifier('killed', 'echo "$@" >>"$0.heard"; [ "$1" != last ] || kill -9 $PPID')
   const supervisor = takeSupervisor({ PATH, NOTIFY_SOCKET: '/run/s' }, silent)
   supervisor?.tell('last')
-  await until(() => heard() === 'last\n')
-  await until(() => {
+  await eventually(() => heard() === 'last\n')
+  await eventually(() => {
     supervisor?.tell('more')
     return heard().includes('more')
   })
   // No notifier may still write to the folder when that is removed.
   supervisor?.tell('end')
-  await until(() => heard().endsWith('end\n'))
+  await eventually(() => heard().endsWith('end\n'))
 })

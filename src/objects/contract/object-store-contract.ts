@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { testBytes } from '../../env/testing/test-bytes.ts'
 import { objectBody } from '../object-body.ts'
 import {
   type ObjectBody,
@@ -33,12 +34,6 @@ export async function failsAs(code: ObjectStoreErrorCode, promise: Promise<unkno
     assert.equal(error.code, code, error.message)
     return true
   })
-}
-
-export function testBytes(bytes: number): Uint8Array {
-  const made = new Uint8Array(bytes)
-  for (let i = 0; i < bytes; i++) made[i] = (i * 31 + (i >>> 8) * 7) & 0xff
-  return made
 }
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString()

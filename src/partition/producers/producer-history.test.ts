@@ -5,6 +5,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import { asOffset } from '../../base/brand.ts'
+import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { batchesIn } from '../../records/batch-header.ts'
 import { recordsOf } from '../../records/read.ts'
@@ -35,10 +36,6 @@ const RETRIABLE: ReadonlySet<number> = new Set([ErrorCode.NOT_LEADER_OR_FOLLOWER
 interface Sent {
   readonly sequence: number
   state: 'waits' | 'failed'
-}
-
-async function turn(): Promise<void> {
-  for (let i = 0; i < 3; i++) await new Promise((resolve) => setImmediate(resolve))
 }
 
 class Producer {
@@ -87,7 +84,7 @@ class Producer {
         this.partition = fixture({ log }).partition
         log.lead()
         this.#isNew = true
-        return turn()
+        return nextTurns(3)
       case 'too-few':
         this.#inSyncReplicas = 1 - this.#inSyncReplicas
         break
@@ -118,13 +115,13 @@ class Producer {
 
   async end(): Promise<number> {
     this.#inSyncReplicas = 1
-    await turn()
+    await nextTurns(3)
     for (let tries = 0; this.#unanswered.length > 0; tries++) {
       assert.ok(tries < 10, 'it is never answered')
       this.log.commit()
-      await turn()
+      await nextTurns(3)
       await this.take('again')
-      await turn()
+      await nextTurns(3)
     }
     return this.#next
   }
@@ -140,7 +137,7 @@ test('what an idempotent producer sends is there once, in order', async () => {
       producer.log.autoCommit = false
       for (const [each, paused] of steps) {
         await producer.take(each)
-        if (paused) await turn()
+        if (paused) await nextTurns(3)
       }
       const sent = await producer.end()
       const { log } = producer

@@ -4,16 +4,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
+import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import type { InstallRequest, SnapshotPart } from '../../raft/messages.ts'
 import { SNAPSHOT_BYTES_MAX } from '../group/group-codec.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
 import { TRANSACTIONAL_SNAPSHOT_VERSION } from '../group/transaction-level.ts'
-
-/** What is settled goes on, and what comes of it. */
-async function turn(): Promise<void> {
-  for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
-}
 
 const term = asLeaderEpoch
 
@@ -49,10 +45,10 @@ test('the snapshot of an install is durable before anything of the install count
   receive(group, 'ab', {})
   assert.equal(group.log.adopted, undefined)
   receive(group, 'cd', REST)
-  await turn()
+  await nextTurns(3)
   assert.deepEqual([group.takeTrace(), group.raft.term], [[], 1])
   group.log.adopted!(true)
-  await turn()
+  await nextTurns(3)
   assert.deepEqual(
     group.log.saved.map(({ at: { offset }, bytes }) => `${offset}: ${Buffer.from(bytes).toString()}`),
     ['45: abcd'],
@@ -101,7 +97,7 @@ test('a snapshot that finds no room is refused, and nothing of its install is ta
   const group = new LoneGroup()
   receive(group, 'abcd', {})
   group.log.adopted!(false)
-  await turn()
+  await nextTurns(3)
   assert.deepEqual(group.takeKinds(), ['deferred to 2'])
   assert.deepEqual(group.log.end, at(1, 6))
 })
@@ -113,7 +109,7 @@ test('a log may begin above its log start, in a directory that says so', async (
   group.takeTrace()
   receive(group, 'abcd', ABOVE)
   group.log.adopted!(true)
-  await turn()
+  await nextTurns(3)
   assert.ok(group.takeTrace().includes('install at 40, log start 10'))
   assert.deepEqual([group.log.logStart, group.log.localStart, group.log.end], [10, 40, at(2, 40)])
   const older = new LoneGroup({ level: Level.TIERS - 1 })
@@ -138,10 +134,10 @@ test('R5: where the leader has let go of what is damaged here, this replica does
     const epochs = [{ epoch: term(1), start: asOffset(0) }]
     receive(group, 'abcd', { logStart: asOffset(0), epochs, ...begin })
     group.log.adopted!(true)
-    await turn()
+    await nextTurns(3)
     assert.equal(group.log.localStart, 0)
     kept.resolve()
-    await turn()
+    await nextTurns(3)
     assert.deepEqual([group.log.logStart, group.log.localStart], [0, localStart])
     assert.deepEqual(group.log.end, at(1, 6))
     assert.equal(group.log.damage === undefined, to <= 5)
@@ -157,7 +153,7 @@ test('a replica that lost its snapshot does not campaign until it has that of it
   assert.deepEqual(group.takeSent(), [])
   receive(group, 'abcd', { keep: at(2, 40) })
   group.log.adopted!(true)
-  await turn()
+  await nextTurns(3)
   assert.ok(!group.group.needsSnapshot)
   group.goesDown(2)
   group.tick()
@@ -176,7 +172,7 @@ test('a group that was closed meanwhile takes nothing of an install', async () =
   group.group.close()
   group.takeTrace()
   group.log.adopted!(true)
-  await turn()
+  await nextTurns(3)
   assert.deepEqual(group.takeTrace(), [])
 })
 
@@ -217,7 +213,7 @@ function hasNothing(group: LoneGroup): void {
 /** Looks for a snapshot, then sends what it found. */
 async function pumped(group: LoneGroup): Promise<string[]> {
   group.group.pump()
-  await turn()
+  await nextTurns(3)
   group.group.pump()
   return takeSent(group)
 }
@@ -229,7 +225,7 @@ test('a follower that begins at the log start is sent the snapshot in pieces, on
   group.log.saved.push(snapshot(8, 600 * 1024))
   group.group.pump()
   assert.deepEqual(takeSent(group), [])
-  await turn()
+  await nextTurns(3)
   assert.deepEqual(group.takeTrace(), ['dirty'])
   group.group.pump()
   const [piece, last] = [256 * 1024, 88 * 1024]
@@ -280,7 +276,7 @@ test('where the bytes of the leader begin above its log start, a build that know
   assert.deepEqual(await pumped(group), ['append'])
   hasNothing(group)
   group.group.pump()
-  await turn()
+  await nextTurns(3)
   group.group.pump()
   const message = group.takeSent().find(({ to }) => to === 3)?.message
   assert.ok(message?.kind === 'install')
@@ -338,14 +334,14 @@ test('a follower that is gone, and one whose leader is none any more, is sent no
   gone.log.saved.push(snapshot(8))
   gone.group.pump()
   gone.goesDown(3)
-  await turn()
+  await nextTurns(3)
   assert.deepEqual(gone.takeTrace(), [])
   const deposed = leading()
   deposed.snapshotComes = true
   deposed.group.pump()
   deposed.receive(2, { kind: 'higher-term', term: term(3) })
   deposed.takeTrace()
-  await turn()
+  await nextTurns(3)
   assert.deepEqual(deposed.takeTrace(), ['snapshot wanted'])
 })
 
@@ -354,7 +350,7 @@ test('a log start that moves meanwhile is sent with the snapshot that covers it'
   group.log.saved.push(snapshot(5), snapshot(9))
   group.takes = () => false
   group.group.pump()
-  await turn()
+  await nextTurns(3)
   void group.group.advanceLogStart(asOffset(10))
   group.log.saved.push(snapshot(11))
   group.takes = () => true

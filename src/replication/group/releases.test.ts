@@ -4,13 +4,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
+import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { at } from '../testing/fake-log.ts'
 import { LoneGroup, type LoneGroupOptions } from '../testing/lone-group.ts'
-
-/** What is settled goes on, and what comes of it. */
-async function turn(): Promise<void> {
-  for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
-}
 
 /** Follows node 2, and knows that (2, 6) is committed; its log ends at 6. */
 function following(options: LoneGroupOptions = {}): LoneGroup {
@@ -35,16 +31,16 @@ test('it goes once what must be known is kept, and that is told once it is durab
   const kept = Promise.withResolvers<void>()
   group.keeps = kept.promise
   const asked = release(group, 4)
-  await turn()
+  await nextTurns(3)
   assert.deepEqual([group.takeTrace(), asked.outcome], [[], undefined])
   kept.resolve()
-  await turn()
+  await nextTurns(3)
   assert.deepEqual([group.takeTrace(), asked.outcome], [['release up to 4'], undefined])
   group.sync()
-  await turn()
+  await nextTurns(3)
   assert.equal(asked.outcome, true)
   const again = release(group, 4)
-  await turn()
+  await nextTurns(3)
   assert.equal(again.outcome, false)
 })
 
@@ -57,7 +53,7 @@ test('nothing goes that is not committed, nor before formats allow it', async ()
     // Nor is anything to be kept for it.
     group.keeps = new Promise(() => {})
     const asked = release(group, 4)
-    await turn()
+    await nextTurns(3)
     assert.deepEqual([group.takeTrace(), asked.outcome], [[], false])
   }
 })
@@ -77,7 +73,7 @@ for (const [what, happens] of Object.entries(MEANWHILE)) {
     happens(group)
     group.takeTrace()
     kept.resolve()
-    await turn()
+    await nextTurns(3)
     assert.deepEqual([group.takeTrace(), asked.outcome], [[], false])
   })
 }
@@ -85,10 +81,10 @@ for (const [what, happens] of Object.entries(MEANWHILE)) {
 test('a replica that closes before it is durable promises nothing', async () => {
   const group = following()
   const asked = release(group, 4)
-  await turn()
+  await nextTurns(3)
   group.group.close()
   group.sync()
-  await turn()
+  await nextTurns(3)
   assert.equal(asked.outcome, false)
 })
 
@@ -108,7 +104,7 @@ test('damage goes by the word of the leader, and not by that of an earlier one',
       tombstonesRemovedBelow: asOffset(0),
       snapshot: undefined,
     })
-    await turn()
+    await nextTurns(3)
     assert.equal(group.log.localStart, localStart)
   }
 })

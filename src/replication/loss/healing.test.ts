@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asLeaderEpoch, asNodeId, asOffset } from '../../base/brand.ts'
 import { EpochTable } from '../../base/epoch-table.ts'
+import { nextTurns } from '../../env/node/testing/event-loop.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
 import { FakeLogger } from '../../env/testing/fake-logger.ts'
 import { Writer } from '../../protocol/writer.ts'
@@ -13,11 +14,6 @@ import { healedByRelease, Healing } from './healing.ts'
 import { CallMethod } from '../../peers/methods.ts'
 import { at, oneRecord } from '../testing/fake-log.ts'
 import { LoneGroup } from '../testing/lone-group.ts'
-
-/** What is settled goes on, and what comes of it. */
-async function turn(): Promise<void> {
-  for (let turns = 0; turns < 3; turns++) await new Promise((resolve) => setImmediate(resolve))
-}
 
 /** Of an answer, before its batches. */
 const HEAD_BYTES = 9
@@ -77,12 +73,12 @@ class Ward {
   /** The time to try again has come. */
   async retry(): Promise<void> {
     this.time.fireNext()
-    await turn()
+    await nextTurns(3)
   }
 
   async heal(): Promise<void> {
     this.healing.heal(this.group.group)
-    await turn()
+    await nextTurns(3)
   }
 
   /** How many bytes come, if any. */
@@ -112,7 +108,7 @@ class Ward {
     for (let i = 0; i < more; i++) writer.int8(0)
     const body = Buffer.concat(writer.finish())
     const answer = this.handlers.get(CallMethod.FETCH_RANGE)!(asNodeId(3), body)
-    return Promise.race([answer, turn().then(() => assert.fail('it waits for the disk'))])
+    return Promise.race([answer, nextTurns(3).then(() => assert.fail('it waits for the disk'))])
   }
 }
 
@@ -159,7 +155,7 @@ test('healing begins once, however often damage is told, and again for damage af
   await ward.heal()
   assert.equal(ward.asked.length, 1)
   answered.resolve(await records(2, 3))
-  await turn()
+  await nextTurns(3)
   ward.group.log.damaged(1, 2)
   ward.answer = () => records(1)
   await ward.heal()
@@ -233,7 +229,7 @@ for (const [what, happens] of Object.entries(ENDS)) {
     await ward.heal()
     happens(ward)
     answered.resolve(await records(2, 3))
-    await turn()
+    await nextTurns(3)
     await ward.retry()
     await ward.retry()
     assert.equal(ward.asked.length, 1)
@@ -326,7 +322,7 @@ test('R10: damage that the log start has passed: the leader is asked for its sna
   await ward.retry()
   assert.deepEqual(ward.asked, ['2 to 4 of 2', 'snapshot of 2', '2 to 4 of 2'])
   kept.resolve()
-  await turn()
+  await nextTurns(3)
   ward.answer = () => records(3)
   await ward.retry()
   assert.deepEqual(ward.asked.slice(3), ['3 to 4 of 2'])

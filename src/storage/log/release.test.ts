@@ -35,18 +35,6 @@ async function sixAndOne(
   return { store, log, sent }
 }
 
-/** From the local start on. */
-async function readHere(world: World, log: StoredLog): Promise<Buffer> {
-  const parts: Uint8Array[] = []
-  for (let from = asOffset(log.localStart); from < log.end.offset;) {
-    const request = { from, below: log.end.offset, maxBytes: 1_000_000 }
-    const answer = await world.do((async () => log.read(request))())
-    parts.push(...answer.chunks)
-    from = answer.next
-  }
-  return Buffer.concat(parts)
-}
-
 const readOne = (world: World, log: StoredLog, from: number): Promise<unknown> =>
   world.do((async () => log.read({ from: asOffset(from), below: log.end.offset, maxBytes: 1 }))())
 
@@ -69,7 +57,7 @@ test('a power cut at any step leaves all of it, or what is left of it', async ()
       assert.equal(again.logStart, 0)
       assert.equal(again.damage, undefined)
       assert.equal(segmentFiles(world), 6 - begin)
-      assert.deepEqual(await readHere(world, again), Buffer.concat(sent.slice(begin)))
+      assert.deepEqual(await world.read(again, asOffset(again.localStart)), Buffer.concat(sent.slice(begin)))
       assert.deepEqual(
         again.epochs.entries.map(({ epoch, start }) => [epoch, start]),
         [
@@ -116,7 +104,7 @@ test('what was accepted before and after it keeps its order', async () => {
     world.host.powerCut('lose')
     const again = found(await world.open(UNCACHED))
     assert.deepEqual([again.localStart, again.end], [4, end], what)
-    const bytes = await readHere(world, again)
+    const bytes = await world.read(again, asOffset(again.localStart))
     assert.deepEqual(bytes.subarray(0, sent[4]!.length), Buffer.from(sent[4]!), what)
   }
 })
@@ -146,7 +134,7 @@ test('segments that are being written anew as they go are left out', async () =>
   world.host.powerCut('lose')
   const again = found(await world.open(UNCACHED))
   assert.deepEqual(startsOf(again), [0, 3])
-  assert.deepEqual(await readHere(world, again), Buffer.concat(sent.slice(3)))
+  assert.deepEqual(await world.read(again, asOffset(again.localStart)), Buffer.concat(sent.slice(3)))
 })
 
 async function harm(world: World, base: number, at: number): Promise<void> {
@@ -166,7 +154,7 @@ test('damage below goes with it', async () => {
   assert.deepEqual(log.damage, { from: 2, to: 3 })
   log.release(asOffset(3))
   assert.equal(log.damage, undefined)
-  assert.deepEqual(await readHere(world, log), Buffer.concat(sent.slice(3)))
+  assert.deepEqual(await world.read(log, asOffset(log.localStart)), Buffer.concat(sent.slice(3)))
 })
 
 test('where it ends inside of a segment, what is damaged above is enough to heal it, and nobody reads what stands below', async () => {
@@ -186,7 +174,7 @@ test('where it ends inside of a segment, what is damaged above is enough to heal
   assert.deepEqual([bytes[5], state?.segments[0]?.baseOffset, state?.localStart], [3, 0, 2])
   const again = found(await world.open(UNCACHED))
   assert.deepEqual(startsOf(again), [0, 2])
-  assert.deepEqual(await readHere(world, again), Buffer.concat(sent.slice(2)))
+  assert.deepEqual(await world.read(again, asOffset(again.localStart)), Buffer.concat(sent.slice(2)))
   await assert.rejects(readOne(world, again, 1), { code: 'not-local' })
 })
 
@@ -204,7 +192,7 @@ test('an install says where the bytes begin, above the log start, and all of tha
     assert.ok(isNew || failed, `step ${step}`)
     assert.deepEqual(startsOf(again), isNew ? [1, 50] : [0, 0])
     assert.equal(again.epochs.entries.length, isNew ? 3 : 2)
-    const here = await readHere(world, again)
+    const here = await world.read(again, asOffset(again.localStart))
     const whole = isNew && again.end.offset === 50 ? Buffer.alloc(0) : Buffer.from(fresh)
     assert.deepEqual(here, isNew ? whole : Buffer.concat(sent))
     if (!failed) return

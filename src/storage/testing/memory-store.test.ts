@@ -8,13 +8,9 @@ import { stampBatches } from '../../records/batch-header.ts'
 import { StoreError, type StoredLog } from '../store.ts'
 import { testBatch } from './batches.ts'
 import { MemoryStoredLog, MemoryStore } from './memory-store.ts'
+import { position } from './world.ts'
 
 const CONFIG = { segmentBytes: 1 << 20, segmentMs: 1000, indexIntervalBytes: 4096 }
-
-const position = (epoch: number, offset: number): Position => ({
-  epoch: asLeaderEpoch(epoch),
-  offset: asOffset(offset),
-})
 
 function append(log: StoredLog, records: number): void {
   const bytes = testBatch({ baseOffset: 0, epoch: 0, count: records })

@@ -1,5 +1,6 @@
 // A simulated machine for the tests of this room, on whose disk a test sees every call and can hold one back.
 
+import assert from 'node:assert/strict'
 import { asLeaderEpoch, asLogId, asOffset } from '../../base/brand.ts'
 import { Level } from '../../base/format-level.ts'
 import type { Position } from '../../base/position.ts'
@@ -152,11 +153,13 @@ export class World {
   }
 
   /** Lets it go on, until it is through or the power fails at that step of the disk. True: it did. */
-  async cutAt(step: number, done: Promise<unknown>): Promise<boolean> {
+  async cutAt(step: number, done: Promise<unknown>, how: 'kill' | 'cut' = 'cut'): Promise<boolean> {
     let taken = 0
     let through = false
     this.host.onDiskStep = () => {
-      if (taken++ === step) this.host.powerCut('mix')
+      if (taken++ !== step) return
+      if (how === 'cut') this.host.powerCut('mix')
+      else this.host.kill()
     }
     void done.then(() => (through = true))
     await this.simulation.run({ until: () => through || !this.host.alive, untilMs: 60_000 })
@@ -173,11 +176,12 @@ export class World {
   }
 
   /** Everything of the log. */
-  async read(log: StoredLog): Promise<Buffer> {
+  async read(log: StoredLog, start = log.logStart): Promise<Buffer> {
     const parts: Uint8Array[] = []
-    for (let from = log.logStart; from < log.end.offset;) {
+    for (let from = start; from < log.end.offset;) {
       const request = { from, below: log.end.offset, maxBytes: 1_000_000 }
       const answer = await this.do(Promise.resolve(log.read(request)))
+      assert.ok(answer.bytes > 0)
       parts.push(...answer.chunks)
       from = answer.next
     }

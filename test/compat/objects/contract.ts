@@ -12,11 +12,8 @@ import { HostNames, type LookUp } from '../../../src/env/node/host-names.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
 import { NodeOutgoingHttp } from '../../../src/env/node/node-outgoing-http.ts'
 import { TestAuthority } from '../../../src/env/node/testing/certificates.ts'
-import {
-  CONTRACT_PAGE_OBJECTS,
-  objectStoreContract,
-  testBytes,
-} from '../../../src/objects/contract/object-store-contract.ts'
+import { testBytes } from '../../../src/env/testing/test-bytes.ts'
+import { CONTRACT_PAGE_OBJECTS, objectStoreContract } from '../../../src/objects/contract/object-store-contract.ts'
 import { objectBody } from '../../../src/objects/object-body.ts'
 import { type ObjectStore, ObjectStoreError } from '../../../src/objects/object-store.ts'
 import { openObjectStore } from '../../../src/objects/open-object-store.ts'

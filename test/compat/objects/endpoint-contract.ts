@@ -3,13 +3,10 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { testBytes } from '../../../src/env/testing/test-bytes.ts'
 import { CheckedStore } from '../../../src/objects/checked-store.ts'
 import { nodeEnv } from '../../../src/env/node/node-env.ts'
-import {
-  CONTRACT_PAGE_OBJECTS,
-  objectStoreContract,
-  testBytes,
-} from '../../../src/objects/contract/object-store-contract.ts'
+import { CONTRACT_PAGE_OBJECTS, objectStoreContract } from '../../../src/objects/contract/object-store-contract.ts'
 import { objectBody } from '../../../src/objects/object-body.ts'
 import { abortAbandonedUploads } from '../../../src/objects/s3-abandoned-uploads.ts'
 import { S3Store } from '../../../src/objects/s3-store.ts'
