@@ -145,25 +145,31 @@ export class World {
 
   /**
    * Runs `main` on a host of its own; an error that it throws is a finding. Faults strike the client only if it has `onCrash`, which is
-   * called some time after it was killed.
+   * called some time after it was killed. The promise of a killed client never resolves, so that it is replaced only once.
    */
   spawn(role: string, main: (client: Client) => Promise<void>, onCrash?: () => void): Promise<void> {
     const client = new Client(this, `${role}.${++this.#serial}`)
     const { name, host } = client
+    let hasCrashed = false
     if (onCrash !== undefined) {
       this.exposed.set(name, () => {
+        hasCrashed = true
         this.note(`${name} crashes`)
         this.exposed.delete(name)
         host.kill()
         this.simulation.after(this.simulation.chance.split(name).between(1, 300), onCrash)
       })
     }
-    return main(client)
-      .catch((error: unknown) => this.report({ name: 'client-failed', where: name, text: textOf(error) }))
-      .finally(() => {
-        this.exposed.delete(name)
-        host.kill()
-      })
+    return new Promise((resolve) => {
+      void main(client)
+        .catch((error: unknown) => this.report({ name: 'client-failed', where: name, text: textOf(error) }))
+        .then(() => {
+          this.exposed.delete(name)
+          host.kill()
+          // A client that crashes itself runs on until its next I/O, and may reach its end.
+          if (!hasCrashed) resolve()
+        })
+    })
   }
 
   crash(name: string): void {
