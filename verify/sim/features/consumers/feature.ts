@@ -56,6 +56,8 @@ class ConsumerWorkload implements FeatureRun {
   readonly #isCooperative: boolean
   #partitions = FIRST_PARTITIONS
   #startedMs = 0
+  /** The final check is over, so the members leave. */
+  #isChecked = false
   #grown: Promise<void> | undefined
 
   constructor(world: World) {
@@ -94,6 +96,7 @@ class ConsumerWorkload implements FeatureRun {
     if (!isConverged) return
     const fetched = world.spawn('auditor', (client) => this.#checkOffsets(client))
     await world.stage(fetched, 'OffsetFetch')
+    this.#isChecked = true
   }
 
   #isConverged(sinceMs: number): boolean {
@@ -119,7 +122,7 @@ class ConsumerWorkload implements FeatureRun {
     const protocol = this.#protocol
     const again = (): void => {
       this.#members.delete(slot)
-      if (world.problems.length === 0) this.#fill(slot, instanceId)
+      if (world.problems.length === 0 && !this.#isChecked) this.#fill(slot, instanceId)
     }
     const main = async (client: Client): Promise<void> => {
       const classic = { isCooperative: this.#isCooperative, partitions: () => this.#partitions }
@@ -129,7 +132,7 @@ class ConsumerWorkload implements FeatureRun {
           : new ConsumerMember(client, this.#ledger, instanceId)
       this.#members.set(slot, member)
       await client.sleep(client.chance.between(0, 150))
-      while (!client.misbehaves(protocol === this.#protocol ? 0.02 : 0.3)) {
+      while (!this.#isChecked && !client.misbehaves(protocol === this.#protocol ? 0.02 : 0.3)) {
         await member.step()
         if (client.misbehaves(0.005)) world.crash(client.name)
         if (!client.misbehaves(0.04)) continue

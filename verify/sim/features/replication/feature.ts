@@ -35,9 +35,9 @@ export const replication: Feature = {
       setUp: () =>
         new Promise<void>((resolve) => workload.spawn('setup', (client) => createMainTopic(client).then(resolve))),
       start: () => spawnClients(workload),
-      recover: () => requireProgress(workload),
+      // The clients end here, because the checks of other features wait for the cluster to settle.
+      recover: () => requireProgress(workload).then(() => endClients(workload)),
       async check() {
-        await endClients(workload)
         if (world.plan.nodes > 1) await requireSettled(workload)
         if (world.plan.builds !== undefined) await requireLatestLevel(world)
       },
