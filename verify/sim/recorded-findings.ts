@@ -21,9 +21,10 @@ const loss = (seed: number): RecordedFinding => from(seed, 'record-lost', 'backu
 const MEMBERSHIP_SEEDS: Readonly<Record<string, number>> = {
   'learner-campaigns': 4,
   'joint-epoch-not-committed': 4,
-  'healed-by-a-majority': 3,
+  'healed-by-a-majority': 5,
+  'learner-skips-unuploaded': 4,
   'log-start-counts-learners': 3,
-  'join-forgets-replaced-disks': 2,
+  'join-forgets-replaced-disks': 3,
   'join-from-member-address': 2,
 }
 

@@ -269,9 +269,12 @@ export function withConfigs(plan: Plan, configs: Plan['configs']): Plan {
   return { ...plan, configs: { ...plan.configs, ...configs } }
 }
 
+/** Read once, because a planted bug changes it. */
+const FEATURES_LEVEL = Level.MEMBERSHIP
+
 /** Whether the release has transactions, the newer groups and membership changes, so that its nodes can serve those features. */
 export function hasFeatures(release: Release | undefined): boolean {
-  return release !== undefined && release.level >= Level.MEMBERSHIP
+  return release !== undefined && release.level >= FEATURES_LEVEL
 }
 
 const durationMsOf = (full: boolean): number => (full ? 30_000 : 5_000)

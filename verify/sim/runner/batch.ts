@@ -16,6 +16,7 @@ export async function runBatch(
 ): Promise<boolean> {
   const startedMs = Date.now()
   const pool = new Pool(jobs)
+  const last = tasks.at(-1)
   let [ran, virtualMs, operations, acknowledged, faults, failed] = [0, 0, 0, 0, 0, 0]
   const coverage: Record<string, number> = {}
   const one = async (task: Task, twice: boolean): Promise<void> => {
@@ -26,7 +27,9 @@ export async function runBatch(
     operations += summary.operations
     acknowledged += summary.acknowledged
     faults += summary.faults
-    for (const [name, count] of Object.entries(summary.coverage)) coverage[name] = (coverage[name] ?? 0) + count
+    // A single regression seed of another profile can't reach all counters of that profile.
+    const reached = task.mode === last?.mode ? summary.coverage : {}
+    for (const [name, count] of Object.entries(reached)) coverage[name] = (coverage[name] ?? 0) + count
     const again = twice ? await pool.run(task) : summary
     const differs = again.traceHash !== summary.traceHash
     if (differs) say(`seed ${task.seed}: two runs differ: ${summary.traceHash}, ${again.traceHash}`)
@@ -36,7 +39,6 @@ export async function runBatch(
   await Promise.all(tasks.map((task, i) => pool.slot(() => one(task, i % TWICE_EVERY === 0))))
   pool.close()
   const seconds = (Date.now() - startedMs) / 1000
-  const last = tasks.at(-1)
   say(
     `${ran} seeds (${last?.mode}), ${failed} failed; ${operations} operations, ${acknowledged} records acknowledged, ` +
       `${faults} faults; ${(virtualMs / 1000).toFixed(0)} virtual seconds in ${seconds.toFixed(1)} s ` +

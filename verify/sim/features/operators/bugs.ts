@@ -1,4 +1,4 @@
-// Planted bugs of the operator simulation. Version 0.2.0 had each of them. Where the product has several safeguards, all are removed.
+// Planted bugs of the operator feature. Version 0.2.0 had each of them. Where the product has several safeguards, all are removed.
 
 import { BaseRun } from '../../../../src/backup/base-run.ts'
 import { Pruner } from '../../../../src/backup/pruner.ts'

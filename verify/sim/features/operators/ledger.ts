@@ -1,4 +1,4 @@
-// The model that the operator simulation checks against: what was acknowledged in one topic of one cluster, and what trims and retention
+// The model that the operator feature checks against: what was acknowledged in one topic of one cluster, and what trims and retention
 // were allowed to delete by a given time. It knows nothing of segments, buckets or backups. All times are wall-clock times.
 
 export interface Acknowledged {

@@ -1,4 +1,4 @@
-// The operator simulation: a seed decides everything, and the plans cover every scenario.
+// The operator feature: a seed decides everything, and the plans cover every scenario.
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'

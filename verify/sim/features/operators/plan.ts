@@ -1,4 +1,4 @@
-// Everything that a seed of the operator simulation decides in advance: the clusters, their topics, the scenario, and the timeline of
+// Everything that a seed of the operator feature decides in advance: the clusters, their topics, the scenario, and the timeline of
 // operator actions and faults.
 
 import type { Prng } from '../../../../src/env/sim/prng.ts'

@@ -1,4 +1,4 @@
-// What the transaction simulation does inside the partitions: it repeats old markers at the worst moment, and watches the orphan finder.
+// What the transaction feature does inside the partitions: it repeats old markers at the worst moment, and watches the orphan finder.
 
 import { PartitionTransactions } from '../../../../src/partition/transactions/participant.ts'
 import { ErrorCode } from '../../../../src/protocol/error-codes.ts'
