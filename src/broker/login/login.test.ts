@@ -1,13 +1,13 @@
 // Logins over real connections: who is let in, who is not, and that nothing is served before.
 
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { BrokerConnection, CONNECTION_DEFAULTS } from '../../client/connection.ts'
 import { type ClientLogin, LOGIN_MECHANISMS } from '../../client/login.ts'
 import type { Connection } from '../../env/network.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { APIS } from '../../protocol/apis.ts'
 import { ErrorCode } from '../../protocol/error-codes.ts'
 import { FrameSplitter } from '../../protocol/frames.ts'
@@ -45,8 +45,7 @@ async function loginRig(t: TestContext, configs: Readonly<Record<string, string>
 
 /** An identity provider, and the settings by which a node takes its tokens. */
 async function providerRig(t: TestContext) {
-  const folder = await mkdtemp(join(tmpdir(), 'chronik-keys-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder('keys', t)
   const path = join(folder, 'keys.json')
   const provider = new IdentityProvider()
   await writeFile(path, provider.published)

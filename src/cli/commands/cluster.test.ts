@@ -16,8 +16,8 @@ import { NodeNetwork } from '../../env/node/node-network.ts'
 import { TOKEN_ENVIRONMENT } from '../connect/access-variables.ts'
 import type { AdminWorld, CallHttp } from '../connect/admin-client.ts'
 import { settingByKey } from '../options/options.ts'
-import { runProgram } from '../program.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
+import { runOneCommand } from '../testing/run-one.ts'
 import { command } from './cluster.ts'
 
 /** By address; whoever is not in it refuses connections. */
@@ -115,15 +115,8 @@ async function run(line: string, environment: Record<string, string> = {}): Prom
     readSecret: (path) =>
       Promise.resolve({ text: `${path} is the token\n`.replaceAll(' ', '-'), worldReadable: false }),
   }
-  const write = process.stderr.write.bind(process.stderr)
-  process.stderr.write = ((text: string) => said.push(text) > 0) as typeof process.stderr.write
-  try {
-    const load = () => Promise.resolve({ command: () => command(() => world) })
-    const code = await runProgram(['cluster', ...line.split(' ')], [{ name: 'cluster', summary: '', load }])
-    return { code, out: written.join(''), said: said.join('\n') }
-  } finally {
-    process.stderr.write = write
-  }
+  const code = await runOneCommand('cluster', () => command(() => world), line.split(' '), said)
+  return { code, out: written.join(''), said: said.join('\n') }
 }
 
 describe('upgrade', () => {

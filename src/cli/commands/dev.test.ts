@@ -2,11 +2,10 @@
 // and stopped with nothing left behind.
 
 import assert from 'node:assert/strict'
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, beforeEach, describe, test } from 'node:test'
+import { beforeEach, describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startChild } from '../../env/node/child-process.ts'
 import { callHttp } from '../../env/node/http-client.ts'
@@ -16,15 +15,15 @@ import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.t
 import { eventually } from '../../env/node/testing/event-loop.ts'
 import { freePorts } from '../../env/node/testing/free-ports.ts'
 import { isGone } from '../../env/node/testing/process-state.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import type { DevNodeReport } from '../dev/dev-cluster.ts'
 import type { DevWorld } from '../dev/dev-world.ts'
 
-import { runProgram } from '../program.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
+import { runOneCommand } from '../testing/run-one.ts'
 import { command } from './dev.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-dev-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('dev')
 
 /** Answers /readyz on the port after --http and ends with its input. What it does otherwise, files beside its data say. */
 const fakeNode = `
@@ -86,16 +85,9 @@ interface Outcome {
 
 async function run(world: FakeWorld, ...args: readonly string[]): Promise<Outcome> {
   const errors: string[] = []
-  const write = process.stderr.write.bind(process.stderr)
-  process.stderr.write = ((text: string) => errors.push(text) > 0) as typeof process.stderr.write
-  try {
-    const load = () => Promise.resolve({ command: () => command(() => world) })
-    const code = await runProgram(['dev', ...args], [{ name: 'dev', summary: '', load }])
-    const said = [...world.said, ...errors].join('\n')
-    return { code, out: world.printed.join('\n'), said }
-  } finally {
-    process.stderr.write = write
-  }
+  const code = await runOneCommand('dev', () => command(() => world), args, errors)
+  const said = [...world.said, ...errors].join('\n')
+  return { code, out: world.printed.join('\n'), said }
 }
 
 const base = await freePorts(9)

@@ -2,19 +2,18 @@
 
 import assert from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { issuedTo } from '../../env/node/certificate-authority.ts'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { runProgram } from '../program.ts'
 import { commandsFor } from '../testing/run-command.ts'
 import { command } from './secure.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-secure-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('secure')
 
 const FOR_CLIENTS = '1.3.6.1.5.5.7.3.2'
 

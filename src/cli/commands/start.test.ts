@@ -1,22 +1,21 @@
 // The start command on the real disk with a node that does nothing: options, messages, signals, reset.
 
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, describe, test } from 'node:test'
+import { describe, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { DiskError } from '../../env/disk.ts'
 import { readSecretFile } from '../../env/node/secret-file.ts'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { NetError } from '../../env/network.ts'
-import { runProgram } from '../program.ts'
 import { REPEAT_MS } from '../../env/node/signals.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
+import { runOneCommand } from '../testing/run-one.ts'
 import { type RunningNode, startCommand, type StartWorld } from './start.ts'
 import type { NodeOptions } from '../options/start.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-start-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('start')
 
 class Exit extends Error {
   readonly code: number
@@ -86,15 +85,8 @@ class FakeWorld implements StartWorld {
 
 async function run(world: FakeWorld, ...args: string[]): Promise<{ code: number; errors: string }> {
   const errors: string[] = []
-  const write = process.stderr.write.bind(process.stderr)
-  process.stderr.write = ((text: string) => errors.push(text) > 0) as typeof process.stderr.write
-  try {
-    const table = [{ name: 'start', summary: '', load: async () => ({ command: () => startCommand(world) }) }]
-    const code = await runProgram(['start', ...args], table)
-    return { code, errors: errors.join('') }
-  } finally {
-    process.stderr.write = write
-  }
+  const code = await runOneCommand('start', () => startCommand(world), args, errors)
+  return { code, errors: errors.join('') }
 }
 
 describe('starting', () => {

@@ -13,7 +13,7 @@ import { ObjectStoreError } from '../../objects/object-store.ts'
 import { ALLOWS_ALL } from '../../security/authorizer.ts'
 import type { TierAdmin } from '../../tiering/tier-admin.ts'
 import type { AdminWorld } from '../connect/admin-client.ts'
-import { runProgram } from '../program.ts'
+import { runOneCommand } from '../testing/run-one.ts'
 import { command } from './tier.ts'
 
 type Cleaner = Pick<TierAdmin, 'check' | 'claim'>
@@ -49,15 +49,8 @@ async function run(line: string, cleaner: Cleaner | undefined) {
     workingDirectory: '/here',
     readSecret: () => assert.fail('no file was named'),
   }
-  const write = process.stderr.write.bind(process.stderr)
-  process.stderr.write = ((text: string) => said.push(text) > 0) as typeof process.stderr.write
-  try {
-    const load = () => Promise.resolve({ command: () => command(() => world) })
-    const code = await runProgram(['tier', ...line.split(' ')], [{ name: 'tier', summary: '', load }])
-    return { code, out: written.join(''), said: said.join('\n') }
-  } finally {
-    process.stderr.write = write
-  }
+  const code = await runOneCommand('tier', () => command(() => world), line.split(' '), said)
+  return { code, out: written.join(''), said: said.join('\n') }
 }
 
 test('all pages are asked for, and what was found is told', async () => {

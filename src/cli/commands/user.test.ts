@@ -1,10 +1,10 @@
 // `chronik user` against a node in this process.
 
 import assert from 'node:assert/strict'
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { commandsFor } from '../testing/run-command.ts'
 
@@ -24,8 +24,7 @@ test('users are added, listed, given another password, and deleted', async (t) =
   const input = ['from input\n']
   assert.equal(await saysOf('user add bob --password-file -', { input }), '0 added bob')
 
-  const folder = await mkdtemp(join(tmpdir(), 'chronik-user-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder('user', t)
   const path = join(folder, 'password')
   await writeFile(path, 'from a file\n')
   await chmod(path, 0o600)
@@ -52,8 +51,7 @@ test('commands log in as the file of settings says, and say what to do where it 
   })
   t.after(() => node.stop())
   const run = commandsFor(node.bootstrap)
-  const folder = await mkdtemp(join(tmpdir(), 'chronik-user-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder('user', t)
   const fileWith = async (password: string): Promise<string> => {
     const path = join(folder, password)
     await writeFile(path, `security.protocol=${NAME}\nsasl.username=admin\nsasl.password=${password}\n`)
@@ -78,8 +76,7 @@ test('a user is added with what it may do, and with the files to get in', async 
     },
   })
   t.after(() => node.stop())
-  const folder = await mkdtemp(join(tmpdir(), 'chronik-user-'))
-  t.after(() => rm(folder, { recursive: true }))
+  const folder = temporaryFolder('user', t)
   const admin = join(folder, 'admin')
   const login = 'security.protocol=SASL_PLAINTEXT\nsasl.username=admin\nsasl.password=secret\n'
   await writeFile(admin, login)

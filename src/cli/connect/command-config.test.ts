@@ -1,17 +1,16 @@
 // Commands let themselves in with the file that Kafka's tools take, or that of librdkafka.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { TestAuthority } from '../../env/node/testing/certificates.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { Chronik } from '../../server/chronik.ts'
 import { readCommandConfig } from './command-config.ts'
 import { commandsFor } from '../testing/run-command.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-command-config-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('command-config')
 
 function file(name: string, ...contents: readonly (string | Uint8Array)[]): string {
   writeFileSync(join(folder, name), Buffer.concat(contents.map((one) => Buffer.from(one))))

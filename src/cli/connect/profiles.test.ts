@@ -1,15 +1,14 @@
 // Profiles stand for the variables that the commands look at, and what is wrong in them is named.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { NodeDisk } from '../../env/node/node-disk.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { EXAMPLE, profileNameOf, profilesPath, readProfiles, variablesOf } from './profiles.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-profiles-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('profiles')
 const path = join(folder, 'profiles.toml')
 const world = (environment: Readonly<Record<string, string>> = {}) => ({
   environment: { CHRONIK_PROFILES: path, ...environment },

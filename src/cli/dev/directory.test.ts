@@ -1,17 +1,16 @@
 // The directory of a development cluster on the real disk: what it holds is never lost or ignored without a word.
 
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { readPrivateFile, writePrivateFile } from '../../env/node/private-file.ts'
 import { Failure } from '../../base/failure.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { DevDirectory } from './directory.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-dev-directory-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('dev-directory')
 const { disk } = nodeEnv()
 
 /** A path ending in `/` is a directory. */

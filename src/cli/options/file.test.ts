@@ -1,18 +1,17 @@
 // The configuration file, as people write and save it: TOML, and Kafka's own server.properties.
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, describe, test } from 'node:test'
+import { describe, test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { Failure } from '../../base/failure.ts'
+import { temporaryFolder } from '../../env/node/testing/temporary-folder.ts'
 import { type ConfigFile, readConfigFile } from './file.ts'
 import { gather } from './gather.ts'
 import { type StartOptions, startOptions } from './start.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-file-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('file')
 
 async function read(name: string, content: string | Uint8Array): Promise<ConfigFile> {
   writeFileSync(join(folder, name), content)

@@ -27,6 +27,7 @@ import { absolutePath } from '../paths.ts'
 import { runProgram } from '../program.ts'
 import { withTerminalText } from '../terminal/terminal-text.ts'
 import { sleepFor } from '../../env/retry.ts'
+import { withStandardError } from './run-one.ts'
 
 export interface Run {
   readonly code: number
@@ -112,13 +113,10 @@ async function run(bootstrap: string, args: string | readonly string[], setting:
     summary: commands.find((entry) => entry.name === name)?.summary ?? '',
     load: () => Promise.resolve({ command: () => command(() => withTerminalText(world)) }),
   }))
-  const errors = captureStandardError()
-  try {
-    const code = await runProgram(typeof args === 'string' ? args.split(' ').filter((arg) => arg !== '') : args, table)
-    return { code, out: written.join(''), said: [...said, ...errors.lines].join('\n'), progress }
-  } finally {
-    errors.restore()
-  }
+  const errors: string[] = []
+  const words = typeof args === 'string' ? args.split(' ').filter((arg) => arg !== '') : args
+  const code = await withStandardError(errors, () => runProgram(words, table))
+  return { code, out: written.join(''), said: [...said, ...errors].join('\n'), progress }
 }
 
 async function* inputOf(chunks: readonly string[]): AsyncGenerator<Uint8Array> {
@@ -132,15 +130,4 @@ async function* slowly(file: Uint8Array): AsyncGenerator<Uint8Array> {
     yield file.subarray(at, at + length)
     await sleepFor(new NodeTimers(), 60)
   }
-}
-
-/** The program reports failures on the process's own standard error. */
-function captureStandardError(): { lines: string[]; restore: () => void } {
-  const lines: string[] = []
-  const original = process.stderr.write.bind(process.stderr)
-  process.stderr.write = (chunk: string | Uint8Array) => {
-    lines.push(typeof chunk === 'string' ? chunk : new TextDecoder().decode(chunk))
-    return true
-  }
-  return { lines, restore: () => void (process.stderr.write = original) }
 }

@@ -1,17 +1,16 @@
 // Files with a purpose: logs of bounded size, notes for one user, secrets.
 
 import assert from 'node:assert/strict'
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { DiskError, type DiskErrorCode } from '../disk.ts'
 import { readPrivateFile, writePrivateFile } from './private-file.ts'
 import { RotatingFile } from './rotating-file.ts'
 import { readSecretFile } from './secret-file.ts'
+import { temporaryFolder } from './testing/temporary-folder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-files-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('files')
 
 const fails = (code: DiskErrorCode) => (error: unknown) => error instanceof DiskError && error.code === code
 

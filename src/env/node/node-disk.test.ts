@@ -4,18 +4,17 @@ import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:fs'
-import { mkdtemp, readdir, readFile, readlink, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { DiskError } from '../disk.ts'
 import { fragmentBytes, NodeDisk } from './node-disk.ts'
 import { dropBytes } from './node-file.ts'
 import { DiskPool, type Callback } from './pool.ts'
+import { temporaryFolder } from './testing/temporary-folder.ts'
 
 async function temporaryDirectory(t: TestContext): Promise<string> {
-  const path = await mkdtemp(join(tmpdir(), 'chronik-disk-'))
-  t.after(() => rm(path, { recursive: true }))
+  const path = temporaryFolder('disk', t)
   return path
 }
 

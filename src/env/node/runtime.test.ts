@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import {
   compileCacheDirectory,
   compileCacheRoots,
   disabledOptimizationsWarning,
   isPrivateDirectory,
 } from './runtime.ts'
+import { temporaryFolder } from './testing/temporary-folder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-compile-cache-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('compile-cache')
 const uid = process.getuid?.()
 const noUsers = { skip: uid === undefined && 'there are no user ids here' }
 

@@ -1,17 +1,16 @@
 // What reaches a supervisor, by way of a `systemd-notify` that writes down what it is told.
 
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, test } from 'node:test'
+import { test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { createLogger } from './logger.ts'
 import { takeSupervisor } from './supervisor.ts'
 import { eventually } from './testing/event-loop.ts'
+import { temporaryFolder } from './testing/temporary-folder.ts'
 
-const folder = mkdtempSync(join(tmpdir(), 'chronik-supervisor-'))
-after(() => rmSync(folder, { recursive: true }))
+const folder = temporaryFolder('supervisor')
 
 /** Its script has `$0.heard` beside it. */
 function notifier(name: string, script: string): { PATH: string; heard: () => string } {

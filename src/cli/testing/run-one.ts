@@ -1,0 +1,29 @@
+// Runs the program with a single command, and captures what it reports on standard error.
+
+import type { Command } from 'commander'
+import { runProgram } from '../program.ts'
+
+/** Returns the exit code. Appends each write to standard error to `errors`. */
+export function runOneCommand(
+  name: string,
+  command: () => Command,
+  args: readonly string[],
+  errors: string[],
+): Promise<number> {
+  const table = [{ name, summary: '', load: () => Promise.resolve({ command }) }]
+  return withStandardError(errors, () => runProgram([name, ...args], table))
+}
+
+/** The program reports failures on the process's own standard error. */
+export async function withStandardError<T>(lines: string[], action: () => Promise<T>): Promise<T> {
+  const original = process.stderr.write.bind(process.stderr)
+  process.stderr.write = (chunk: string | Uint8Array) => {
+    lines.push(typeof chunk === 'string' ? chunk : new TextDecoder().decode(chunk))
+    return true
+  }
+  try {
+    return await action()
+  } finally {
+    process.stderr.write = original
+  }
+}
