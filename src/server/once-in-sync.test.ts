@@ -16,10 +16,7 @@ test('a node that comes back is ready before it has caught up, and in sync once 
   await cluster.until('all are in sync', () => cluster.ids.every((id) => isReady(cluster, id, true)))
   cluster.kill(3)
   const client = await cluster.connect(1)
-  for (let i = 0; i < 8; i++) {
-    const { errorCode } = await cluster.settle(produce(client, 't', batchOf(['x'.repeat(250_000)])))
-    assert.equal(errorCode, 0)
-  }
+  for (let i = 0; i < 8; i++) await cluster.write(client, 't', ['x'.repeat(250_000)])
   const slow = (bytesPerMs?: number) => {
     const quality = bytesPerMs === undefined ? {} : { bytesPerMs }
     for (const other of ['node-1', 'node-2']) {
@@ -64,10 +61,7 @@ test('a leader that dies while it still sends to a node makes that none the more
   await cluster.create('t', { assignments: [[1, 2, 3]] })
   cluster.kill(3)
   const client = await cluster.connect(1)
-  for (let i = 0; i < 40; i++) {
-    const { errorCode } = await cluster.settle(produce(client, 't', batchOf(['x'.repeat(250_000)])))
-    assert.equal(errorCode, 0)
-  }
+  for (let i = 0; i < 40; i++) await cluster.write(client, 't', ['x'.repeat(250_000)])
   for (const other of ['node-1', 'node-2']) {
     cluster.simulation.network.setLink(other, 'node-3', { bytesPerMs: 50 })
   }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import type { PartitionView } from '../../admin/cluster-admin.ts'
 import type { LevelRange } from '../../base/format-level.ts'
 import { RawClient } from '../../broker/testing/raw-client.ts'
+import { batchOf, produce } from '../../broker/testing/requests.ts'
 import { Cluster } from '../../client/cluster.ts'
 import type { Env } from '../../env/env.ts'
 import { Simulation } from '../../env/sim/simulation.ts'
@@ -251,6 +252,19 @@ export class SimCluster {
   connect(id: number, clientId = 'test'): Promise<RawClient> {
     const at = { host: this.#nameOf(id), clientId }
     return this.settle(RawClient.connect(this.#network, KAFKA_PORT, at))
+  }
+
+  /** Produces one batch of `values` to partition 0, and asserts that it is acknowledged. */
+  async write(client: RawClient, topic: string, values: readonly string[]): Promise<void> {
+    const { errorCode } = await this.settle(produce(client, topic, batchOf(values)))
+    assert.equal(errorCode, 0)
+  }
+
+  /** Writes each value as a batch of its own, over a new connection to the leader. */
+  async writeEach(topic: string, values: readonly string[]): Promise<void> {
+    const client = await this.connect(this.leaderOf(topic)!)
+    for (const value of values) await this.write(client, topic, [value])
+    client.close()
   }
 
   /** Resolves when the partitions have leaders that all running nodes know. */

@@ -113,10 +113,7 @@ test('where another is down it stays and serves, until that is back and in sync'
   assert.deepEqual(stopped.gone, [])
   assert.equal(stopped.waitsFor(told), 'node 1 is down')
   const client = await cluster.connect(leader)
-  for (let i = 0; i < 20; i++) {
-    const { errorCode } = await cluster.settle(produce(client, 't', batchOf(['x'.repeat(50_000)])))
-    assert.equal(errorCode, 0)
-  }
+  for (let i = 0; i < 20; i++) await cluster.write(client, 't', ['x'.repeat(50_000)])
   // The leader notices later than the others that it is back, and so what it lacks.
   const { network } = cluster.simulation
   const slow = { latencyMs: 100, bytesPerMs: 400 }
@@ -160,7 +157,7 @@ test('where all are told, at once or within seconds, nobody waits, also with one
     await cluster.boot(1, 2, 3)
     await cluster.until('it is led', () => cluster.leaderOf('t') !== undefined)
     const client = await cluster.connect(cluster.leaderOf('t')!)
-    assert.equal((await cluster.settle(produce(client, 't', batchOf(['x'])))).errorCode, 0)
+    await cluster.write(client, 't', ['x'])
     const ms = cluster.simulation.nowMs - sinceMs
     assert.ok(ms < 2_000, `acknowledged ${ms} ms after the start`)
     await cluster.pass(2_000)

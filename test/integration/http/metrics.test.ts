@@ -3,7 +3,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
 import { SIM_S3_CONFIGS } from '../../../src/objects/testing/sim-s3.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
@@ -98,8 +97,7 @@ test('the coordinator tells the lag of a group, whoever holds what it reads', as
     ['here', coordinator],
   ] as const) {
     const client = await cluster.connect(id)
-    const answer = await cluster.settle(produce(client, topic, batchOf(['a', 'b', 'c', 'd', 'e'])))
-    assert.equal(answer.errorCode, 0)
+    await cluster.write(client, topic, ['a', 'b', 'c', 'd', 'e'])
   }
   const client = await cluster.connect(coordinator)
   const offset = { committedLeaderEpoch: -1, committedMetadata: '', partitionIndex: 0 }
@@ -137,7 +135,7 @@ test('elections have their reasons, and followers their lag', async () => {
   const client = await cluster.connect(1)
   const sum = (id: number, name: string, where = {}) => cluster.node(id).metrics.sum(`chronik_${name}`, where)
   assert.ok(sum(1, 'leader_changes_total') >= 1)
-  assert.equal((await cluster.settle(produce(client, 't', batchOf(['a'])))).errorCode, 0)
+  await cluster.write(client, 't', ['a'])
   const commits = cluster.node(1).metrics.observations('chronik_commit_duration_seconds')
   assert.ok(commits !== undefined && commits.count >= 1 && commits.sum > 0)
   const syncs = cluster.node(1).metrics.observations('chronik_journal_sync_duration_seconds')
@@ -148,7 +146,7 @@ test('elections have their reasons, and followers their lag', async () => {
 
   cluster.kill(3)
   await cluster.until('it is noticed', () => sum(1, 'peer_up') === 1)
-  assert.equal((await cluster.settle(produce(client, 't', batchOf(['b', 'c'])))).errorCode, 0)
+  await cluster.write(client, 't', ['b', 'c'])
   assert.equal(sum(1, 'follower_lag_records', { node: '2' }), 0)
   assert.ok(sum(1, 'follower_lag_records', { node: '3' }) >= 2)
   assert.equal(sum(1, 'partitions_under_replicated'), 1)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { asNodeId } from '../../../src/base/brand.ts'
-import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { acceptAll, lossesOf, replaceDisks } from '../../../src/server/testing/lost-disks.ts'
 import { Moves } from '../../../src/server/testing/moves.ts'
@@ -13,10 +13,7 @@ const ALL = [[1, 2, 3]]
 
 async function write(cluster: SimCluster, value: string, topic = 't'): Promise<void> {
   await cluster.until('a leader', () => cluster.up.includes(cluster.leaderOf(topic) ?? 0), 20_000)
-  const client = await cluster.connect(cluster.leaderOf(topic)!)
-  const { errorCode } = await cluster.settle(produce(client, topic, batchOf([value])))
-  assert.equal(errorCode, 0)
-  client.close()
+  await cluster.writeEach(topic, [value])
 }
 
 async function values(cluster: SimCluster, topic = 't'): Promise<string> {
@@ -76,7 +73,7 @@ test('loss of the metadata waits for a learner, which may hold topics that no vo
   const created = await cluster.settle(client.send(createTopics, 7, request))
   assert.equal(created.topics[0]?.errorCode, 0)
   await cluster.pass(500)
-  assert.equal((await cluster.settle(produce(client, 't', batchOf(['a'])))).errorCode, 0)
+  await cluster.write(client, 't', ['a'])
   cluster.kill(2)
   cluster.kill(3)
   network.heal()

@@ -23,10 +23,7 @@ for (const what of ['journal', 'checkpoint'] as const) {
     await cluster.create('t', { assignments: ALL })
     const first = await cluster.connect(1)
     const said = ['a', 'b', 'c', 'd', 'e']
-    for (const value of said) {
-      const { errorCode } = await cluster.settle(produce(first, 't', batchOf([value])))
-      assert.equal(errorCode, 0)
-    }
+    for (const value of said) await cluster.write(first, 't', [value])
     cluster.kill(3)
     await damage(cluster, 3, what)
     await cluster.boot(3)
@@ -37,8 +34,7 @@ for (const what of ['journal', 'checkpoint'] as const) {
     await cluster.until('a leader', () => [2, 3].includes(cluster.partition(2, 't').leader ?? 0))
     const leader = cluster.partition(2, 't').leader!
     const client = await cluster.connect(leader)
-    const { errorCode } = await cluster.settle(produce(client, 't', batchOf(['f'])))
-    assert.equal(errorCode, 0)
+    await cluster.write(client, 't', ['f'])
     const held = await cluster.settle(fetchValues(client, 't', 0))
     assert.deepEqual(
       held,

@@ -89,7 +89,7 @@ test('without a majority: who waits hears within 2 s that it is not known, who c
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL })
   const client = await cluster.connect(1)
-  assert.equal((await cluster.settle(produce(client, 't', batchOf(['a'])))).errorCode, 0)
+  await cluster.write(client, 't', ['a'])
   cluster.kill(2)
   cluster.kill(3)
   const lostMs = cluster.simulation.nowMs
@@ -124,7 +124,7 @@ test('min.insync.replicas refuses acks=all before anything is written, and no ot
   const cluster = await SimCluster.start()
   await cluster.create('t', { assignments: ALL, configs: { 'min.insync.replicas': '3' } })
   const client = await cluster.connect(1)
-  assert.equal((await cluster.settle(produce(client, 't', batchOf(['a'])))).errorCode, 0)
+  await cluster.write(client, 't', ['a'])
   cluster.kill(3)
   await cluster.until('it is noticed', () => cluster.partition(1, 't').isr.length === 2, 2_000)
   const refused = await cluster.settle(produce(client, 't', batchOf(['b'])))
@@ -133,7 +133,7 @@ test('min.insync.replicas refuses acks=all before anything is written, and no ot
   assert.deepEqual([taken.errorCode, taken.baseOffset], [0, 1])
   await cluster.boot(3)
   await cluster.until('it is back in sync', () => cluster.partition(1, 't').isr.length === 3, 5_000)
-  assert.equal((await cluster.settle(produce(client, 't', batchOf(['d'])))).errorCode, 0)
+  await cluster.write(client, 't', ['d'])
 })
 
 test('with min.insync.replicas above a majority, acks=all waits for all of them', async () => {
@@ -156,7 +156,7 @@ test('a partition whose only replica is down is unavailable, not gone, and whole
   const cluster = await SimCluster.start()
   await cluster.create('single', { assignments: [[3]] })
   const before = await cluster.connect(3)
-  assert.equal((await cluster.settle(produce(before, 'single', batchOf(['a'])))).errorCode, 0)
+  await cluster.write(before, 'single', ['a'])
   cluster.kill(3)
   await cluster.until('it is noticed', () => cluster.partition(1, 'single').leader === null, 2_000)
   const client = await cluster.connect(1)
@@ -171,7 +171,7 @@ test('a partition whose only replica is down is unavailable, not gone, and whole
   await cluster.boot(3)
   await cluster.until('it is led', () => cluster.leaderOf('single') === 3)
   const after = await cluster.connect(3)
-  assert.equal((await cluster.settle(produce(after, 'single', batchOf(['c'])))).errorCode, 0)
+  await cluster.write(after, 'single', ['c'])
   assert.deepEqual(await cluster.settle(fetchValues(after, 'single', 0)), ['0:a', '1:c'])
 })
 

@@ -3,7 +3,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 const ALL = [[1, 2, 3]]
@@ -24,10 +24,7 @@ async function prepared(seed = 1): Promise<Prepared> {
 
 async function write(cluster: SimCluster, value: string): Promise<void> {
   await cluster.until('a leader', () => cluster.up.includes(cluster.leaderOf('t') ?? 0))
-  const client = await cluster.connect(cluster.leaderOf('t')!)
-  const { errorCode } = await cluster.settle(produce(client, 't', batchOf([value])))
-  assert.equal(errorCode, 0)
-  client.close()
+  await cluster.writeEach('t', [value])
 }
 
 /** The node ends, and has an empty disk from then on. */

@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchOf, produce } from '../../../src/broker/testing/requests.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
 import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremental-alter-configs.ts'
@@ -30,12 +29,8 @@ class World {
   async begin(): Promise<void> {
     await this.cluster.boot(...this.cluster.ids)
     await this.cluster.create('t', { replicas: 3, configs: TIERED })
-    const client = await this.cluster.connect(this.cluster.leaderOf('t')!)
-    for (let i = 0; i < 60; i++) {
-      const { errorCode } = await this.cluster.settle(produce(client, 't', batchOf([`${i}${TEXT}`])))
-      assert.equal(errorCode, 0)
-    }
-    client.close()
+    const values = Array.from({ length: 60 }, (_, i) => `${i}${TEXT}`)
+    await this.cluster.writeEach('t', values)
     await this.cluster.pass(CLEANED_MS)
   }
 

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import { SimCluster } from '../../../src/server/testing/sim-cluster.ts'
 
 test('a replica keeps its records where its own node does not see them in the object store', async () => {
@@ -26,10 +26,7 @@ test('a replica keeps its records where its own node does not see them in the ob
   const leader = cluster.leaderOf('t')!
   const client = await cluster.connect(leader)
   const text = 'x'.repeat(100_000)
-  for (let i = 0; i < 30; i++) {
-    const { errorCode } = await cluster.settle(produce(client, 't', batchOf([`${i}${text}`])))
-    assert.equal(errorCode, 0)
-  }
+  for (let i = 0; i < 30; i++) await cluster.write(client, 't', [`${i}${text}`])
   await cluster.pass(60_000)
   // For good.
   cluster.kill(leader)

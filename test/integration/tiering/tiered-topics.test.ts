@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { batchOf, fetchValues, produce } from '../../../src/broker/testing/requests.ts'
+import { fetchValues } from '../../../src/broker/testing/requests.ts'
 import type { RawClient } from '../../../src/broker/testing/raw-client.ts'
 import { SIM_S3_CONFIGS, SimS3 } from '../../../src/objects/testing/sim-s3.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
@@ -31,12 +31,8 @@ async function begin() {
 }
 
 async function write(cluster: SimCluster, from: number, to: number): Promise<void> {
-  const client = await cluster.connect(cluster.leaderOf('t')!)
-  for (let i = from; i < to; i++) {
-    const { errorCode } = await cluster.settle(produce(client, 't', batchOf([`${i}${TEXT}`])))
-    assert.equal(errorCode, 0)
-  }
-  client.close()
+  const values = Array.from({ length: to - from }, (_, i) => `${from + i}${TEXT}`)
+  await cluster.writeEach('t', values)
 }
 
 async function readAll(cluster: SimCluster, from = 0): Promise<number[]> {
