@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { resolveBrokerConfigs } from '../../base/config/resolve.ts'
-import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import { EMPTY_METADATA } from '../../controller/metadata/metadata-state.ts'
 import { IdentityProvider } from '../../env/node/testing/identity-provider.ts'
 import { QuietLog } from '../../env/quiet-log.ts'
@@ -13,8 +12,8 @@ import { ErrorCode } from '../../protocol/error-codes.ts'
 import { encodeRequest } from '../../protocol/requests.ts'
 import { plainToken } from '../../security/sasl/plain.ts'
 import { ScramClient } from '../../security/sasl/scram-client.ts'
-import { credentialOf, saltPassword } from '../../security/sasl/scram-credential.ts'
 import type { RequestTaker } from '../dispatcher.ts'
+import { userWith } from '../testing/logins.ts'
 import { TokenSecrets } from '../token-secrets.ts'
 import { Login } from './login.ts'
 import { LoginGate } from './login-gate.ts'
@@ -23,12 +22,6 @@ import { TokenKeys } from './token-keys.ts'
 
 const MECHANISM = 'SCRAM-SHA-256'
 const KEYS = 'https://id/keys'
-
-function userWith(password: string): UserImage {
-  const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
-  const salted = saltPassword(MECHANISM, password, options)
-  return new Map([[MECHANISM, credentialOf(MECHANISM, salted, options)]])
-}
 
 function world() {
   const lines: string[] = []

@@ -4,17 +4,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { nodeEnv } from '../../env/node/node-env.ts'
 import { FakeClock } from '../../env/testing/fake-clock.ts'
-import { credentialOf, saltPassword } from '../../security/sasl/scram-credential.ts'
+import { userWith } from '../testing/logins.ts'
 import { PasswordChecks } from './password-checks.ts'
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
-
-function userWith(password: string) {
-  const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
-  const mechanism = 'SCRAM-SHA-256'
-  const salted = saltPassword(mechanism, password, options)
-  return new Map([[mechanism, credentialOf(mechanism, salted, options)] as const])
-}
 
 test('all who wait with the password that was right get in with the first; those who are too many come again', async () => {
   const { clock, random } = nodeEnv()

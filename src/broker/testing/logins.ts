@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { credentialText, type UserChange } from '../../controller/alter-users.ts'
+import type { UserImage } from '../../controller/metadata/metadata-image.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
 import { plainToken } from '../../security/sasl/plain.ts'
@@ -37,4 +38,12 @@ export async function logInOn(client: RawClient, user: string, password: string)
   const authBytes = plainToken({ user, password })
   const { errorCode } = await client.send(saslAuthenticate, 2, { authBytes })
   assert.equal(errorCode, 0)
+}
+
+/** A user with a SCRAM-SHA-256 credential. */
+export function userWith(password: string): UserImage {
+  const options = { salt: new TextEncoder().encode('salt'), iterations: 4096 }
+  const mechanism = 'SCRAM-SHA-256'
+  const salted = saltPassword(mechanism, password, options)
+  return new Map([[mechanism, credentialOf(mechanism, salted, options)]])
 }

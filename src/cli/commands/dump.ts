@@ -18,6 +18,7 @@ import {
   dumpSegment,
   dumpTimeIndex,
 } from '../../storage/dump.ts'
+import { readWholeFile } from '../../storage/files.ts'
 import type { Output } from '../data-world.ts'
 import { Failure } from '../../base/failure.ts'
 import { realDataWorld } from '../real-data-world.ts'
@@ -159,13 +160,7 @@ function* recordLines(path: string, bytes: Uint8Array): Generator<string> {
 
 async function readWhole(path: string, disk: Disk): Promise<Uint8Array> {
   try {
-    const file = await disk.open(path, 'read')
-    try {
-      const bytes = new Uint8Array(await file.size())
-      return bytes.subarray(0, await file.read(bytes, 0))
-    } finally {
-      await file.close()
-    }
+    return await readWholeFile(disk, path)
   } catch (error) {
     if (!(error instanceof DiskError)) throw error
     throw new Failure(`can't read ${path}: ${error.message}`, { cause: error })

@@ -25,7 +25,6 @@ export interface ImportOptions {
    * before it changes anything. `reason` names the item; the subject of the global config is ''.
    */
   readonly onSkipped?: ((subject: string, reason: string) => void) | undefined
-  readonly conflictAdvice?: string
   /** Runs after the checks, before anything changes. */
   readonly beforeChange?: () => Promise<void>
 }
@@ -49,7 +48,7 @@ export async function importRegistry(
   const source = intoContext(await readContents(registries.source), contextPrefix)
   const plan = await planImport(target, { source, present }, contextPrefix)
   const mode = await ImportMode.read(target, contextPrefix)
-  if (plan.skipped.length > 0 && onSkipped === undefined) throw refusal(plan, mode, options)
+  if (plan.skipped.length > 0 && onSkipped === undefined) throw refusal(plan, mode)
   for (const { subject, reason } of plan.skipped) onSkipped?.(subject, reason)
   const result = {
     subjects: new Set(source.versions.map(({ subject }) => subject)).size,
@@ -85,13 +84,12 @@ export async function importRegistry(
 
 const linesOf = (skipped: readonly Skipped[]): string[] => skipped.map(({ reason }) => `  ${reason}`)
 
-function refusal({ skipped }: PlannedImport, mode: ImportMode, options: ImportOptions): Failure {
-  const { conflictAdvice = 'Import into a context of its own with --context NAME.' } = options
+function refusal({ skipped }: PlannedImport, mode: ImportMode): Failure {
   return new Failure(
     [
       `nothing was imported: ${plural(skipped.length, 'item')} of the source cannot be imported`,
       ...linesOf(skipped),
-      skipped.some(({ isConflict }) => isConflict) ? conflictAdvice : '',
+      skipped.some(({ isConflict }) => isConflict) ? 'Import into a context of its own with --context NAME.' : '',
       'Correct these items, or import the rest with --partial.',
       mode.wasOn ? 'The registry is still in IMPORT mode, which the next finished import ends.' : '',
     ]

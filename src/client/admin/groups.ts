@@ -65,9 +65,13 @@ export async function describeGroup(
 }
 
 /** Undefined if there is no such group. */
-export async function findGroup(cluster: Cluster, groupId: string): Promise<DescribedGroup | undefined> {
+export async function findGroup(
+  cluster: Cluster,
+  groupId: string,
+  coordinator?: Coordinator,
+): Promise<DescribedGroup | undefined> {
   try {
-    const group = await describeGroup(cluster, groupId)
+    const group = await describeGroup(cluster, groupId, coordinator)
     return group.state === 'Dead' ? undefined : group
   } catch (error) {
     if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return undefined

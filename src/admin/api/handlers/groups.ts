@@ -1,8 +1,6 @@
 // Groups of every type as their coordinators describe them, and resetting their offsets.
 
-import { deleteGroup, describeGroup } from '../../../client/admin/groups.ts'
-import type { DescribedGroup } from '../../../client/admin/group-descriptions.ts'
-import { KafkaError } from '../../../client/client-error.ts'
+import { deleteGroup, findGroup } from '../../../client/admin/groups.ts'
 import { Coordinator } from '../../../client/coordinator.ts'
 import { commitOffsets, fetchCommitted, NO_MEMBER } from '../../../client/consumer/group-offsets.ts'
 import { keyOf, type TopicPartition } from '../../../client/partition-offsets.ts'
@@ -61,7 +59,7 @@ export const groupHandlers: Handlers<Operations> = {
     }
     const { cluster } = here.kafka
     const coordinator = new Coordinator(cluster, id)
-    const group = await describedOrNone(here, id, coordinator)
+    const group = await findGroup(here.kafka.cluster, id, coordinator)
     if (group !== undefined && group.members.length > 0) {
       throw new ApiError('NON_EMPTY_GROUP', `group ${id} has members; stop its consumers before resetting its offsets`)
     }
@@ -126,24 +124,9 @@ async function readersOf(
 
 const COMMITTED_AT_ONCE = 500
 
-/** Undefined: there is no such group. */
-async function describedOrNone(
-  { kafka }: Here,
-  id: string,
-  coordinator: Coordinator,
-): Promise<DescribedGroup | undefined> {
-  try {
-    const group = await describeGroup(kafka.cluster, id, coordinator)
-    return group.state === 'Dead' ? undefined : group
-  } catch (error) {
-    if (error instanceof KafkaError && error.error === 'GROUP_ID_NOT_FOUND') return undefined
-    throw error
-  }
-}
-
 async function detailOf(here: Here, id: string, may: May): Promise<GroupDetail> {
   const coordinator = new Coordinator(here.kafka.cluster, id)
-  const group = await describedOrNone(here, id, coordinator)
+  const group = await findGroup(here.kafka.cluster, id, coordinator)
   if (group === undefined) throw new ApiError('GROUP_ID_NOT_FOUND', `there is no group ${id}`)
   const visible = <T extends TopicPartition>(list: readonly T[]): T[] =>
     list.filter(({ topic }) => mayDescribeTopic(may, topic))
